@@ -44,6 +44,14 @@ rises_through() {
     seq 20000 | client_of 1 psql -Xqc 'copy s (k) from stdin'
     [ $(($(proposals) - before)) -lt 300 ] # 1,250 with 32 values each
     [ "$(on 1 "select count(distinct id), max(id), nextval('s_id_seq') from s" 60s)" = '40000|40000|40001' ]
+
+    # As in PostgreSQL, a row that WHERE rejects takes a value, and one that ON_ERROR skips takes none.
+    on 1 "alter database defaultdb set linera.dialect = '17'" 60s
+    before=$(proposals)
+    seq 20000 | client_of 2 psql -Xqc 'copy s (k) from stdin where k % 4 = 1'
+    seq 20000 | sed '/0$/s/$/x/' | client_of 3 psql -Xqc 'copy s (k) from stdin (on_error ignore)'
+    [ $(($(proposals) - before)) -lt 300 ]
+    [ "$(on 1 "select count(distinct id), max(id), nextval('s_id_seq') from s" 60s)" = '63000|78001|78002' ]
 }
 
 @test "bounds, cycles and caches are used up" {

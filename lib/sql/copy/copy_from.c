@@ -46,8 +46,9 @@ struct source {
     size_t             *unparsed, unparsed_count; /* the columns that other workers leave as text */
     struct eval_context of_defaults;
     struct eval       **defaults; /* by column, for the option DEFAULT; NULL: the column has none */
-    uint64_t            skipped;  /* rows, by ON_ERROR */
-    bool                is_bad;   /* the current row will be skipped */
+    size_t              lines_counted;   /* after the current one, for feed.rows_to_come */
+    uint64_t            skipped;         /* rows, by ON_ERROR */
+    bool                is_bad;          /* the current row will be skipped */
     status              wrong_character; /* owned; reported after the preceding lines */
 };
 
@@ -302,8 +303,6 @@ static status next_queued(struct source *f)
     copy_parallel_take(f->parallel, &line);
     f->line = line.text;
     f->queued_line = line.number;
-    if (f->filter == NULL)
-        f->feed.rows_to_come = copy_parallel_count(f->parallel);
     st = line.values != NULL ? take_parsed(f, &line) : take_line(f, line.text);
     f->given = st_ok(st);
     return st_ok(st) ? st : in_line(f, st);
@@ -424,20 +423,47 @@ static status next_binary(struct row_feed *feed)
 
 /* Whether a copy of the reader finds one more row. Errors are left for the real reader to
  * report. */
-static bool skip_row(struct source *f, struct copy_reader *text, struct copy_binary_reader *binary)
+static bool skip_row(struct source *f, struct copy_reader *text, struct copy_binary_reader *binary,
+                     slice *line)
 {
-    slice  line;
     bool   found = false;
     status st = f->c->options.binary
                     ? copy_binary_row(binary, f->at_end, f->fields, f->c->column_count, &found)
-                    : copy_reader_line(text, f->at_end, &line, &found);
+                    : copy_reader_line(text, f->at_end, line, &found);
 
     found &= st_ok(st);
     st_clear(st);
     return found;
 }
 
-/* Read ahead and count the rows, so that their sequence values can be reserved in one call. */
+/* Whether ON_ERROR certainly keeps the line. Only input functions without effects may be tried. */
+static bool is_accepted(struct source *f, slice line)
+{
+    struct copy       *c = f->c;
+    struct copy_field *fields;
+    size_t             count = 0;
+    status             st = string_check(line);
+    bool               is_certain;
+
+    arena_reset(f->row);
+    if (st_ok(st))
+        st = copy_split(&c->options, f->row, line, &fields, &count);
+    is_certain = st_ok(st) && count == c->column_count;
+    for (size_t i = 0; is_certain && i < count; i++) {
+        const struct type *t = f->types[i];
+
+        is_certain = copy_parallel_parses(t) && !fields[i].is_default;
+        if (is_certain && !fields[i].is_null)
+            st =
+                t->input(c->context, f->row, t, fields[i].text, c->columns[i]->typmod, &(datum){0});
+        is_certain &= st_ok(st);
+    }
+    st_clear(st);
+    return is_certain;
+}
+
+/* Read ahead and count the rows, so that their sequence values can be reserved in one call. A row
+ * that WHERE rejects takes its values too, but one that ON_ERROR skips does not. */
 static status count_rows(struct source *f)
 {
     struct copy_reader        text;
@@ -448,8 +474,10 @@ static status count_rows(struct source *f)
         TRY_RETURN(receive_chunk(f));
     text = f->text;
     binary = f->binary;
-    while (skip_row(f, &text, &binary))
-        f->feed.rows_to_come++;
+    for (slice line = SLICE_EMPTY; skip_row(f, &text, &binary, &line); f->lines_counted++) {
+        f->feed.rows_to_come += !f->c->options.skips_errors || is_accepted(f, line);
+        TRY_RETURN(sql_maybe_yield(f->c->context));
+    }
     return STATUS_OK;
 }
 
@@ -457,13 +485,17 @@ static status next_row(struct row_feed *feed)
 {
     struct source *f = CONTAINER_OF(feed, struct source, feed);
 
-    f->given = false;
-    if (feed->must_count && feed->rows_to_come == 0 && f->feed.next == next_row &&
-        f->parallel == NULL)
+    if (feed->must_count && f->lines_counted == 0 && f->parallel == NULL) {
+        f->given = false;
         TRY_RETURN(count_rows(f));
-    feed->rows_to_come -= feed->rows_to_come > 0;
+    }
+    f->lines_counted -= f->lines_counted > 0;
     TRY_RETURN(f->c->options.binary ? next_binary(feed) : next_line(feed));
     feed->line = current_line(f);
+    if (f->queued_line != 0)
+        feed->rows_to_come = copy_parallel_count(f->parallel);
+    else
+        feed->rows_to_come -= feed->rows_to_come > 0 && !f->is_bad;
     return STATUS_OK;
 }
 

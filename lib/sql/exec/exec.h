@@ -33,7 +33,7 @@ struct row_feed {
     uint64_t line;        /* of the current row, from 1 */
     uint64_t failed_line; /* set with an error that belongs to an earlier row; else 0 */
     /* Once `must_count` is set, `next` reads ahead, and sets a lower bound on the number of
-     * remaining rows. */
+     * remaining rows whose defaults will be computed. */
     bool     must_count;
     uint16_t copied_count; /* COPY: the parameters that are fields of its input; else 0 */
     size_t   rows_to_come;
