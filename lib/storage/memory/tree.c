@@ -2,7 +2,12 @@
 
 #include "base/assert.h"
 
-enum { LONG_RUN = 16 };
+enum {
+    LONG_RUN = 16,
+    /* Of each half of an inner page that splits. This bounds the depth, however long the keys are.
+     * Twice as many of the longest keys must fit into the largest page. */
+    CHILDREN_MIN = 3,
+};
 
 void tree_init(struct tree *t, struct page_pool *pool)
 {
@@ -394,6 +399,8 @@ static void split_page(struct tree *t, struct tree_path *path, unsigned at, size
     struct page_item separator;
     struct page     *left;
 
+    if (old->level > 0)
+        cut = MIN(MAX(cut, (size_t)CHILDREN_MIN), count - CHILDREN_MIN);
     left = page_build(t->pool, old->level, items, cut);
     out->right = page_build(t->pool, old->level, items + cut, count - cut);
     separator_between(&items[cut - 1], &items[cut], &separator);
@@ -421,10 +428,17 @@ static void grow_root(struct tree *t, struct split *s)
  * split. */
 static bool fits_one_page(const struct tree *t, unsigned level, size_t count)
 {
-    if (count <= (level > 0 ? 3 : 1))
+    if (count <= (level > 0 ? 2 * CHILDREN_MIN : 1))
         return true;
     return count <= PAGE_COUNT_MAX &&
            page_size_for(t->scratch_items, count) <= PAGE_SIZE_USUAL - PAGE_SIZE_USUAL / 16;
+}
+
+/* An oversized inner page is always rebuilt. If short keys filled its free space, the loss of their
+ * prefix could make it exceed the largest size. */
+static bool insert_in_place(struct page *p, unsigned pos, const struct page_item *item)
+{
+    return (p->level == 0 || p->capacity == PAGE_SIZE_USUAL) && page_insert(p, pos, item);
 }
 
 /* Inserts at `pos` of the path's page `at`, splitting upwards as needed. A split invalidates the
@@ -435,7 +449,7 @@ static void insert_at(struct tree *t, struct tree_path *path, unsigned at, unsig
     struct split split;
     struct page *right;
 
-    while (!page_insert(path->page[at], pos, &item)) {
+    while (!insert_in_place(path->page[at], pos, &item)) {
         size_t count = collect_with(t, path->page[at], pos, &item);
 
         if (fits_one_page(t, path->page[at]->level, count)) {

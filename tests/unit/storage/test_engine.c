@@ -132,6 +132,40 @@ static void large_values(struct engine_world *w)
     free(value);
 }
 
+enum { LONG_KEY_GROUPS = 12, LONG_KEYS = 2400 };
+
+/* The keys of a group differ only at their end. They ascend, descend, jump or stay the same. */
+static slice long_key(char *key, unsigned i)
+{
+    static const size_t sizes[] = {140, 1500, ENGINE_KEY_SIZE_MAX};
+    unsigned            group = i % LONG_KEY_GROUPS;
+    const uint32_t      ends[] = {i, LONG_KEYS - i, i * 7919 % LONG_KEYS, 0};
+    size_t              size = sizes[group % ARRAY_LEN(sizes)];
+
+    memset(key, 'a' + (int)group, size);
+    put_u32be(key + size - 4, ends[group % ARRAY_LEN(ends)]);
+    return slice_make(key, size);
+}
+
+static void long_separators(struct engine_world *w)
+{
+    struct engine_batch b;
+    struct engine_value v;
+    char                key[ENGINE_KEY_SIZE_MAX];
+
+    engine_batch_init(&b, NULL);
+    for (unsigned i = 0; i < LONG_KEYS; i++)
+        assert_st_ok(engine_batch_put(&b, long_key(key, i), 1 + i, SLICE_LIT("v")));
+    commit(w->e, &b);
+    engine_batch_deinit(&b);
+    engine_world_reopen(w);
+    for (unsigned i = 0; i < LONG_KEYS; i++) {
+        assert_st_ok(engine_get(w->e, NULL, long_key(key, i), 1 + i, &v));
+        assert_true(v.found);
+        assert_int_equal(v.ts, 1 + i);
+    }
+}
+
 static void gc_with_budget(struct engine_world *w)
 {
     struct buf resume, start;
@@ -659,6 +693,7 @@ int main(void)
          replicated_is_not_logged},
         {"readers see whole batches, despite concurrent writers", batches_are_whole},
         {"values up to the limit and keys up to 8 KiB come back", large_values},
+        {"many long keys that differ only at their end come back", long_separators},
         {"garbage collection in steps drops what no read can see", gc_with_budget},
         {"the size of a span is near the truth", span_size_is_near},
         {"an emptied engine gives its memory back", memory_comes_back},
