@@ -11,7 +11,7 @@ struct restoring {
     const struct state           *then;
     hlc_ts                        ts, base_ts; /* base_ts: of the full backup that it starts from */
     const struct layer_header    *backup;      /* NULL: a point in the archive */
-    bool        is_in_gap, is_before_backups;  /* the latter: the location had no backup yet */
+    bool        is_in_gap, is_before_backups;  /* the latter: the object had no backup yet */
     const char *label;
     uint64_t    job_id;
     bool        is_unknown; /* unknown whether its job exists */
@@ -69,12 +69,33 @@ static bool pick_time(struct drill *d, struct env *env, const struct repository_
     }
     r->request.point.as_of = r->base_ts = r->ts;
     r->is_in_gap = !is_archived(all, r->ts);
-    r->is_before_backups = all->backup_count == 0;
     for (const struct layer_header *x = all->backups; x < all->backups + all->backup_count; x++)
         if (x->scope.database_oid == 0 && x->to <= r->ts)
             r->base_ts = base_of(all, x);
     /* In a gap, the end of a microsecond selects a backup layer that ends in that microsecond. */
     return !r->is_in_gap || hlc_logical(r->ts) != HLC_LOGICAL_MAX;
+}
+
+static const char *table_of(const struct backup_scope *scope)
+{
+    const char *dot = strchr(scope->table, '.');
+
+    return dot != NULL ? dot + 1 : scope->table;
+}
+
+static bool has_backup_of(const struct repository_contents   *all,
+                          const struct restore_point_request *m)
+{
+    for (size_t i = 0; i < all->backup_count; i++) {
+        const struct backup_scope *scope = &all->backups[i].scope;
+
+        if (scope->database_oid == 0 || m->database == NULL)
+            return true;
+        if (strcmp(scope->database, m->database) == 0 &&
+            (scope->table_oid == 0 || (m->table != NULL && strcmp(table_of(scope), m->table) == 0)))
+            return true;
+    }
+    return false;
 }
 
 static bool pick_object(struct drill *d, struct env *env, struct restoring *r)
@@ -87,7 +108,7 @@ static bool pick_object(struct drill *d, struct env *env, struct restoring *r)
     m->database =
         scope->database_oid != 0 || env_rand_below(env, 2) == 0 ? "postgres" : p->database;
     if (scope->table_oid != 0)
-        m->table = strchr(scope->table, '.') != NULL ? strchr(scope->table, '.') + 1 : scope->table;
+        m->table = table_of(scope);
     else if (env_rand_below(env, 3) == 0 && strcmp(p->database, "postgres") == 0 &&
              p->text != NULL && p->name[0] != '\0')
         m->table = p->name;
@@ -122,6 +143,7 @@ static struct restoring *pick(struct drill *d, struct env *env, bool is_whole)
         r->then = x->state;
         if (is_whole ? r->is_in_gap : !pick_object(d, env, r))
             continue;
+        r->is_before_backups = !has_backup_of(&all, m);
         r->label =
             arena_printf(a, "the restore of %s%s%s at %s (%s %016llx) as %s",
                          is_whole ? "the cluster" : m->database, m->table != NULL ? "." : "",
