@@ -200,6 +200,7 @@ select count(distinct k), count(*) from (select k from u left join lateral (sele
 select k from u left join lateral (select (o.nick || u.org) collate "C" k from o where o.u = u.id) x on true where u.id < 7 order by k;
 select i.id, s, one from i left join (u left join lateral (select u.small s, 1 one from o where o.u = u.id) x on true) on u.id = i.id * 300 where i.id < 8;
 select s, count(*) from u left join lateral (select u.small / 20 s from o where o.u = u.id) x on true group by rollup (s);
+select s, (select count(*) from i where i.o = s) from u left join lateral (select u.small s from o where o.u = u.id) x on true group by s;
 select s, (select s + 1) from u left join lateral (select u.small / 20 s from o where o.u = u.id) x on true group by s;
 select id, o.u, i.o from o full join i using (id) where id in (7, 5000, null);
 select id, o.u, i.o from o full join i using (id) where 5998 < id;

@@ -45,12 +45,15 @@ bool query_is_simple(const struct query *q)
     return query_has_simple_clauses(q) && !targets_have_set_calls_or_volatile(q);
 }
 
+static bool is_plain_column(const struct expr *e)
+{
+    return e->kind == EXPR_COLUMN && e->column.levels_up == 0 && e->column.column > 0;
+}
+
 static bool targets_are_columns(const struct query *q)
 {
     for (size_t i = 0; i < q->target_count; i++) {
-        struct expr *e = q->targets[i].expr;
-
-        if (e->kind != EXPR_COLUMN || e->column.levels_up != 0 || e->column.column <= 0)
+        if (!is_plain_column(q->targets[i].expr))
             return false;
     }
     return true;
@@ -225,7 +228,7 @@ static enum walk_step stop_at_computed(struct expr **place, int depth, void *ctx
     if (depth == 0 || e->kind != EXPR_COLUMN || e->column.levels_up != depth ||
         e->column.table != u->table)
         return WALK_INTO;
-    return e->column.column <= 0 || u->sub->targets[e->column.column - 1].expr->kind != EXPR_COLUMN
+    return e->column.column <= 0 || !is_plain_column(u->sub->targets[e->column.column - 1].expr)
                ? WALK_STOP
                : WALK_PAST;
 }
