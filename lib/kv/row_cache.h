@@ -35,6 +35,11 @@ status kv_start_row_cache(struct kv *kv) MUST_CHECK;
  * to the store thread. NULL releases the charge, before the pool is destroyed. */
 void kv_account_row_cache(struct kv *kv, struct mem_account *pool);
 
+/* From now on, cache only the indexes whose keys `may_keep` accepts. It must not yield, and is asked
+ * before each renewal. NULL: any index. */
+typedef bool row_cache_rule_fn(void *ctx, slice start, slice end);
+void         kv_confine_row_cache(struct kv *kv, row_cache_rule_fn *may_keep, void *ctx);
+
 /* The number of reads and refreshed spans that this node has served from its cache. */
 uint64_t kv_row_cache_reads(const struct kv *kv);
 

@@ -234,6 +234,8 @@ void node_stop(struct node *n, uint64_t grace_us)
     if (n->txns != NULL)
         txn_system_on_system_write(n->txns, NULL, NULL);
     close_catalog(n);
+    if (n->zones != NULL)
+        kv_confine_row_cache(n->kv, NULL, NULL);
     zones_close(n->zones);
     history_close(n->history);
     txn_system_free(n->txns);

@@ -381,6 +381,11 @@ static status start_history(struct node *n)
     return history_open(n->env, &o, &n->history);
 }
 
+static bool may_cache(void *zones, slice start, slice end)
+{
+    return zones_allow_here(zones, start, end);
+}
+
 static status start_transactions(struct node *n)
 {
     struct kv_options o = {.clock = n->clock,
@@ -408,7 +413,9 @@ static status start_transactions(struct node *n)
     kv_register_metrics(n->kv, n->metrics);
     TRY_RETURN(txn_system_new(n->env, n->clock, n->kv, &n->txns));
     TRY_RETURN(start_history(n));
-    return zones_open(n->env, n->txns, n->cluster, &n->zones);
+    TRY_RETURN(zones_open(n->env, n->txns, n->cluster, &n->zones));
+    kv_confine_row_cache(n->kv, may_cache, n->zones);
+    return STATUS_OK;
 }
 
 /* Node 1 bootstrapped the cluster. The counter under /system is the number of nodes added since. */

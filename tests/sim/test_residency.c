@@ -6,6 +6,7 @@
  * write to a disk is searched, so files that have no name, or are gone by the end, count too. */
 #include "tests/sim/by_row_lab.h"
 
+#include "kv/row_cache.h"
 #include "range/keys.h"
 #include "txn/pinned.h"
 #include "txn/commit_token.h"
@@ -244,6 +245,34 @@ static void tokens_deny_no_commit(UNUSED void **state)
     close_world(&w);
 }
 
+static uint64_t count_cached_reads(struct world *w, int seconds)
+{
+    const struct kv *kv = node_kv(lab_node(w->lab, 1 + C));
+    uint64_t         before = kv_row_cache_reads(kv);
+
+    for (int i = 0; i < 50 * seconds; i++) {
+        gives(w->in[C], "SELECT v FROM t WHERE k = 1", "x");
+        lab_pass(w->lab, 20 * MS);
+    }
+    return kv_row_cache_reads(kv) - before;
+}
+
+/* The regions are so near that distance does not prevent caching. */
+static void caches_obey_constraints(UNUSED void **state)
+{
+    struct world w;
+
+    open_world(&w, 1, 200, 1);
+    must(w.in[B], "CREATE TABLE t (k int PRIMARY KEY, v text) LOCALITY REGIONAL BY TABLE IN b");
+    must(w.in[B], "INSERT INTO t VALUES (1, 'x')");
+    must(w.in[C], "SET linera.shipping = off");
+    assert_true(count_cached_reads(&w, 10) > 0);
+    must(w.in[A], alter_database(&w, "PLACEMENT RESTRICTED"));
+    lab_pass(w.lab, 2 * SECOND_US);
+    assert_int_equal(count_cached_reads(&w, 10), 0);
+    close_world(&w);
+}
+
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
@@ -251,6 +280,7 @@ int main(int argc, char **argv)
         T("no disk of another region gets a value of a pinned row", rows_stay_in_their_region),
         T("distributed queries return the same results, and write no value in another region",
           tasks_leave_no_rows_abroad),
+        T("no row cache of another region keeps a pinned table", caches_obey_constraints),
         T("a commit token names no key whose range would not know the decision",
           tokens_deny_no_commit),
     };

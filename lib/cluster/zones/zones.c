@@ -391,6 +391,22 @@ bool zones_have_node_for(const struct zones *z, const struct zone_rule *rule)
     return false;
 }
 
+bool zones_allow_here(const struct zones *z, slice start, slice end)
+{
+    size_t                  count;
+    const struct zone_span *spans = zone_map_spans(z->map, start, end, &count);
+    struct cluster_node     self;
+
+    if (z->cluster == NULL)
+        return true;
+    if (!cluster_node(z->cluster, cluster_self(z->cluster), &self))
+        return false;
+    for (const struct zone_span *s = spans; s < spans + count; s++)
+        if (s->rule != NULL && !locality_is_allowed(self.locality, s->rule))
+            return false;
+    return true;
+}
+
 status zones_check_rule(const struct zones *z, const char *rule)
 {
     return zones_check_rule_under(z, zone_map_cluster(z->map), rule);

@@ -29,6 +29,9 @@ status MAY_YIELD zones_refresh(struct zones *z) MUST_CHECK;
 /* The nodes, with their localities. */
 struct cluster  *zones_cluster(const struct zones *z);
 
+/* Whether the constraints let this node have a copy of all keys in [start, end). */
+bool zones_allow_here(const struct zones *z, slice start, slice end);
+
 /* A stored rule merged with the cluster's rule, in `a`. */
 const char *zones_whole_rule(const struct zones *z, struct arena *a, const char *rule);
 /* INVALID_PARAMETER_VALUE: together with the cluster's rule it allows none of the nodes. */

@@ -76,6 +76,8 @@ struct row_cache {
     struct umap         leases; /* struct piece, by lease id */
     struct fiber       *poller; /* NULL: the cache has stopped */
     struct mem_account *pool;   /* is charged with `size`; may be NULL */
+    row_cache_rule_fn  *may_keep;
+    void               *may_keep_ctx;
 };
 
 /* ---- pieces ---- */
@@ -396,6 +398,13 @@ static void index_free(struct cached_index *x)
     heap_free(x);
 }
 
+static bool is_allowed(const struct cached_index *x)
+{
+    const struct row_cache *c = x->kv->row_cache;
+
+    return c->may_keep == NULL || c->may_keep(c->may_keep_ctx, x->span.start, x->span.end);
+}
+
 static void index_main(struct env *env, void *arg)
 {
     struct cached_index *x = arg;
@@ -406,6 +415,7 @@ static void index_main(struct env *env, void *arg)
             env, x->is_chosen ? cache_lease_us(&kv->options) / RENEWALS_PER_LEASE : TRIAL_US);
         uint64_t now_us;
 
+        x->is_unfit |= !is_allowed(x);
         visit_pieces(x);
         if (!review(x, cover_gaps(x)))
             break;
@@ -636,6 +646,14 @@ void kv_account_row_cache(struct kv *kv, struct mem_account *pool)
     mem_account_release(c->pool, c->size);
     c->pool = pool;
     mem_account_charge(c->pool, c->size);
+}
+
+void kv_confine_row_cache(struct kv *kv, row_cache_rule_fn *may_keep, void *ctx)
+{
+    if (kv->row_cache == NULL)
+        return;
+    kv->row_cache->may_keep = may_keep;
+    kv->row_cache->may_keep_ctx = ctx;
 }
 
 uint64_t kv_row_cache_reads(const struct kv *kv)
