@@ -607,7 +607,12 @@ void raft_applied(struct raft *r, uint64_t index)
 {
     raft_enter(r);
     ASSERT(index <= r->told);
+    bool has_new_conf = r->applied < r->conf_index && r->conf_index <= index;
+
     r->applied = MAX(r->applied, index);
+    /* Until the followers know, their old configuration may need this leader's vote. */
+    if (r->role == RAFT_LEADER && has_new_conf)
+        raft_spread_commit(r);
     if (r->role == RAFT_LEADER)
         raft_lead_advance(r);
     raft_tail_trim(r);

@@ -86,6 +86,28 @@ static void steady_messages(void **state)
     raft_world_free(w);
 }
 
+static void steady_writes_delay_no_conf(void **state)
+{
+    struct raft_world_options o = {.seed = 1, .stores = 3};
+    struct raft_world        *w = settled_world(&o);
+    struct raft_store        *leader = raft_world_leader(w);
+    struct raft_conf          same = {.voter_count = 3};
+    uint64_t                  index;
+
+    (void)state;
+    for (int i = 0; i < 3; i++)
+        same.voters[i] = w->stores[i + 1].id;
+    for (int i = 0; i < 20; i++) {
+        assert_true(raft_world_propose(w, leader->number) != 0);
+        assert_true(raft_world_run(w, w->now + 50));
+    }
+    index = raft_world_propose_conf(w, leader->number, &same);
+    assert_true(index != 0 && raft_world_run(w, w->now + 20));
+    for (int i = 1; i <= 3; i++)
+        assert_int_equal(w->stores[i].applied, index);
+    raft_world_free(w);
+}
+
 /* ---- messages that no replica would send ---- */
 
 struct nonsense {
@@ -329,6 +351,7 @@ int main(void)
         T("entries for a follower that is away are kept up to the limit", memory_limit),
         T("a write takes a message each way, and silence none", messages),
         T("steady writes need no notice that they are committed", steady_messages),
+        T("but followers are told at once that a configuration is", steady_writes_delay_no_conf),
         T("no message stops a replica", any_message),
         T("a leader that gets its successor's snapshot steps down", snapshot_for_a_leader),
         T("entries and terms that no leader has change nothing", entry_of_an_older_term),
