@@ -110,12 +110,12 @@ static void assert_family_spreads(int nodes)
 
     open_shops(&s, nodes);
     start_clients(&s, 0, 10, sell);
-    pass(&s, 12);
+    pass(&s, 18); /* three minutes by default */
     moves = metric(&s, 0, "placement_lease_moves");
     percent = measure_busiest_percent(&s, 3);
     print_message("the busiest node does %d %% of the mean, with %d ranges after %d moves\n",
                   (int)percent, count_family_ranges(&s), (int)count_moves(&s));
-    assert_in_range(percent, 100, 130);
+    assert_in_range(percent, 100, 120);
     assert_in_range(metric(&s, 0, "placement_lease_moves") - moves, 0, 2);
     assert_in_range(count_family_ranges(&s), nodes - 1, SHOPS);
     assert_all_lead(&s);
