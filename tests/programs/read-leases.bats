@@ -35,6 +35,7 @@ EOF
 @test "a node caches a table that is seldom written, and its cached reads see each change" {
     three_nodes
     linera-admin settings set range.pin_leases 1 --http "http://$(field_of 1 http)"
+    linera-admin settings set range.replicas 1 --http "http://$(field_of 1 http)" # workers would prefer a replica to the cache
     on 1 'create table c (k int primary key, v int); insert into c select generate_series(1, 500), 0'
     run -0 /usr/bin/python3 - "$(field_of 1 sql)" "$(field_of 2 sql)" "$(field_of 2 http)" <<'EOF'
 import re, sys, time, urllib.request, psycopg2
