@@ -1,6 +1,7 @@
 /* A disk that is full or read-only, for any program and without rights to mount one (LD_PRELOAD):
  *
  * - BAD_DISK_FULL=FILE: while FILE exists, no file grows beyond the number of bytes it holds.
+ * - BAD_DISK_SIZE=FILE: the same for all files of a directory together, so deletions make room.
  * - BAD_DISK_LEFT=BYTES or FILE: what it says to have left; FILE, while it exists, holds the number.
  * - BAD_DISK_READ_ONLY=DIR: nothing below DIR is made or opened for writing.
  * - BAD_DISK_SYNC=FILE: once FILE exists, the next sync, or write that syncs, of a log removes it and
@@ -12,9 +13,11 @@
 #ifndef _GNU_SOURCE
 #define _GNU_SOURCE
 #endif
+#include <dirent.h>
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stdatomic.h>
@@ -40,12 +43,31 @@ static long long number_in(const char *path)
     return bytes;
 }
 
+/* The bytes of all files in the directory of this one. */
+static long long used_beside(int fd)
+{
+    char        link[64], path[4096] = {0};
+    long long   bytes = 0;
+    struct stat s;
+    DIR        *dir;
+
+    snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
+    if (readlink(link, path, sizeof path - 1) < 0 || (dir = opendir(dirname(path))) == NULL)
+        return 0;
+    for (const struct dirent *e; (e = readdir(dir)) != NULL;)
+        bytes += fstatat(dirfd(dir), e->d_name, &s, 0) == 0 && S_ISREG(s.st_mode) ? s.st_size : 0;
+    closedir(dir);
+    return bytes;
+}
+
 static int has_room(int fd, long long end)
 {
-    long long   max = number_in(getenv("BAD_DISK_FULL"));
+    long long   max = number_in(getenv("BAD_DISK_FULL")), size = number_in(getenv("BAD_DISK_SIZE"));
     struct stat s;
 
-    return max < 0 || end <= max || (fstat(fd, &s) == 0 && end <= s.st_size);
+    if ((max < 0 && size < 0) || fstat(fd, &s) != 0 || end <= s.st_size)
+        return 1;
+    return (max < 0 || end <= max) && (size < 0 || used_beside(fd) + end - s.st_size <= size);
 }
 
 static int is_read_only(const char *path)

@@ -114,10 +114,11 @@ state_of() { psql -X -q -At -v VERBOSITY=sqlstate -c "$1" 2>&1; }
 }
 
 @test "TRUNCATE on a full disk frees space" {
+    export BAD_DISK_SIZE=$BATS_TEST_TMPDIR/size
     start_on_bad_disk
     q 'create table t (a int primary key, b text)'
     q "insert into t select -i, repeat(md5(i::text), 100) from generate_series(1, 5000) i on conflict do nothing" # no bulk load: into a second segment
-    echo 100000 >"$BAD_DISK_FULL"
+    du -sb "$STORE" | cut -f 1 >"$BAD_DISK_SIZE"
     fill
     q 'truncate t'
     [ "$(q 'select count(*) from t')" = 0 ]
@@ -126,7 +127,7 @@ state_of() { psql -X -q -At -v VERBOSITY=sqlstate -c "$1" 2>&1; }
         sleep 0.02
     done
     stop_node KILL
-    rm "$BAD_DISK_FULL"
+    rm "$BAD_DISK_SIZE"
     start_on_bad_disk
     [ "$(q 'select count(*) from t')" = 1000 ]
 }
