@@ -138,3 +138,18 @@ has_boundary() { [ "$(q "select count(*) from linera_catalog.ranges where table_
     until_true 120 is_unsplittable single
     [[ $(ranges) != *"$(mark id)"* && $(ranges) != *"$(hex "$(mark id)")"* ]]
 }
+
+@test "an ANALYZE that began before the placement was restricted stores no values" {
+    three_regions
+    q 'create database clinic primary region eu'
+    export PGDATABASE=clinic
+    q 'create table patient as select i % 3 k from generate_series(1, 9) i'
+    psql -Xq -v ON_ERROR_STOP=1 <<'SQL'
+begin;
+analyze patient;
+\! psql -Xq -c "set lock_timeout = '200ms'" -c 'alter database clinic placement restricted' && touch "$BATS_TEST_TMPDIR/done"
+commit;
+SQL
+    [ -e "$BATS_TEST_TMPDIR/done" ] || q 'alter database clinic placement restricted'
+    [ "$(q "select count(*) from pg_stats where tablename = 'patient' and most_common_vals is not null")" = 0 ]
+}

@@ -433,13 +433,13 @@ static status analyze_terms(struct sample *s, struct table_statistics *out)
 }
 
 static status take_statistics(struct sql_context *c, struct arena *a, const struct table_desc *t,
-                              struct table_statistics *out)
+                              bool is_pinned, struct table_statistics *out)
 {
     struct sample *s = ARENA_NEW(a, struct sample);
 
     s->c = c;
     s->a = a;
-    s->is_pinned = placement_pins(catalog_peek_database(c->catalog, t->database_oid), t);
+    s->is_pinned = is_pinned;
     TRY_RETURN(read_sample(s, t));
     out->rows = (double)s->seen;
     out->columns = ARENA_ARRAY(a, struct column_statistics, t->column_count);
@@ -464,11 +464,22 @@ static void count_analysis(struct sql_context *c, const struct table_desc *t)
     n[c->session != NULL ? COUNT_ANALYZED_US : COUNT_AUTO_ANALYZED_US] = sql_now_us(c->env);
 }
 
+/* The answer holds until the transaction ends. */
+static status lock_placement(struct sql_context *c, const struct table_desc *t, bool *is_pinned)
+{
+    const struct database_desc *database;
+
+    TRY_RETURN(catalog_lock(c->catalog, OBJECT_DATABASE, t->database_oid, false));
+    TRY_RETURN(catalog_database_by_oid(c->catalog, t->database_oid, &database));
+    *is_pinned = placement_pins(database, t);
+    return STATUS_OK;
+}
+
 status ddl_analyze(struct sql_context *c, struct arena *a, const struct table_desc *t)
 {
     struct table_statistics out = {0};
     struct txn_cursor      *loose;
-    bool                    was_loose, is_purged;
+    bool                    was_loose, is_purged, was_pinned, is_pinned = false;
     hlc_ts                  since;
     struct maintenance      maintenance = c->maintenance;
     status                  st;
@@ -483,12 +494,17 @@ status ddl_analyze(struct sql_context *c, struct arena *a, const struct table_de
     TRY_RETURN(txn_open_loose(c->txn, &loose));
     was_loose = txn_set_loose(c->txn, true);
     c->maintenance = (struct maintenance){t->oid, t->owner_oid};
-    st = take_statistics(c, a, t, &out);
+    was_pinned = placement_pins(catalog_peek_database(c->catalog, t->database_oid), t);
+    st = take_statistics(c, a, t, was_pinned, &out);
     c->maintenance = maintenance;
     txn_set_loose(c->txn, was_loose);
     txn_cursor_close(loose);
     TRY_RETURN(st);
     count_analysis(c, t);
+    if (!was_pinned && !t->is_temporary)
+        TRY_RETURN(lock_placement(c, t, &is_pinned));
+    if (is_pinned) /* since the sample was begun, so its values must not be stored */
+        out = (struct table_statistics){.rows = out.rows};
     /* The sample may have rows that a PURGE has deleted since. */
     TRY_RETURN(catalog_statistics_were_purged(c->catalog, a, t->oid, since, &is_purged));
     return is_purged ? STATUS_OK : catalog_put_statistics(c->catalog, t->oid, &out);
