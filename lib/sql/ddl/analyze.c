@@ -464,11 +464,13 @@ static void count_analysis(struct sql_context *c, const struct table_desc *t)
     n[c->session != NULL ? COUNT_ANALYZED_US : COUNT_AUTO_ANALYZED_US] = sql_now_us(c->env);
 }
 
-/* The answer holds until the transaction ends. */
+/* The answer holds until the transaction ends. Only a database with regions is locked. */
 static status lock_placement(struct sql_context *c, const struct table_desc *t, bool *is_pinned)
 {
-    const struct database_desc *database;
+    const struct database_desc *database = catalog_peek_database(c->catalog, t->database_oid);
 
+    if (database == NULL || database->primary_region == NULL)
+        return STATUS_OK;
     TRY_RETURN(catalog_lock(c->catalog, OBJECT_DATABASE, t->database_oid, false));
     TRY_RETURN(catalog_database_by_oid(c->catalog, t->database_oid, &database));
     *is_pinned = placement_pins(database, t);
