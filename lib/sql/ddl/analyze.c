@@ -464,13 +464,11 @@ static void count_analysis(struct sql_context *c, const struct table_desc *t)
     n[c->session != NULL ? COUNT_ANALYZED_US : COUNT_AUTO_ANALYZED_US] = sql_now_us(c->env);
 }
 
-/* The answer holds until the transaction ends. Only a database with regions is locked. */
+/* The answer holds until the transaction ends. */
 static status lock_placement(struct sql_context *c, const struct table_desc *t, bool *is_pinned)
 {
-    const struct database_desc *database = catalog_peek_database(c->catalog, t->database_oid);
+    const struct database_desc *database;
 
-    if (database == NULL || database->primary_region == NULL)
-        return STATUS_OK;
     TRY_RETURN(catalog_lock(c->catalog, OBJECT_DATABASE, t->database_oid, false));
     TRY_RETURN(catalog_database_by_oid(c->catalog, t->database_oid, &database));
     *is_pinned = placement_pins(database, t);
@@ -505,7 +503,7 @@ status ddl_analyze(struct sql_context *c, struct arena *a, const struct table_de
     count_analysis(c, t);
     if (!was_pinned && !t->is_temporary)
         TRY_RETURN(lock_placement(c, t, &is_pinned));
-    if (is_pinned) /* since the sample was begun, so its values must not be stored */
+    if (is_pinned) /* the placement was restricted during sampling */
         out = (struct table_statistics){.rows = out.rows};
     /* The sample may have rows that a PURGE has deleted since. */
     TRY_RETURN(catalog_statistics_were_purged(c->catalog, a, t->oid, since, &is_purged));
