@@ -8,6 +8,8 @@
 #define RANGE_KNOBS(X)                                                                             \
     /* By default, a larger batch takes several entries of the log. */                             \
     X(RAFT_ENTRY_SIZE, 256 << 10, 1024, 32 << 10)                                                  \
+    /* A family's range follows a node only if that node runs so many transactions in a window. */ \
+    X(FAVOURITE_TXNS, 8, 1, 4)                                                                     \
     /* Raft groups of a store that get ticks concurrently, unless requests wait for more. */       \
     X(RAFT_TICKING_MAX, 1024, 1, 16)                                                               \
     /* Leases that are verified at a time after store liveness has changed. */                     \

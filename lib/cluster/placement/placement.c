@@ -6,6 +6,7 @@
 #include "cluster/placement/placement_internal.h"
 #include "cluster/settings.h"
 #include "range/replica/snapshot_pace.h"
+#include "range/knobs.h"
 #include "env/cpu.h"
 #include "env/disk_stall.h"
 #include "kv/switches.h"
@@ -27,8 +28,7 @@ enum {
     CLIENT_PERCENT = 75,
     SOLE_CLIENT_PERCENT = 90, /* so high that it is no chance, and tied ranges will move too */
     CLIENT_WINDOWS = 3,
-    FAVOURITE_TXNS = 8, /* in a window; fewer may be reports, which visit every range */
-    SUDDEN_QUIETS = 5,  /* times the work of a quiet range: such clients need not wait */
+    SUDDEN_QUIETS = 5, /* times the work of a quiet range: such clients need not wait */
     PARTNER_PERCENT = 50,
     PARTNER_POINTS = 20, /* above range.straddle_percent, or the lease might move back */
     PARTNER_LEAD = 3,    /* times this node's pull, or a table that both write would bounce */
@@ -590,10 +590,11 @@ static uint64_t find_client(const struct placement *p, const struct tracked_rang
     unsigned               percent = n->load.is_tied ? SOLE_CLIENT_PERCENT : CLIENT_PERCENT;
     bool                   is_lasting =
         s->lasting_percent >= percent && s->client_us >= CLIENT_WINDOWS * p->settings.window_us;
-    bool is_urgent = (p->is_strained && !n->load.is_tied) ||
-                     (is_family && n->load.favourite != 0 && placement_is_busy(p));
+    bool is_urgent = (p->is_strained && !n->load.is_tied) || (is_family && placement_is_busy(p));
 
-    if (s->client_percent < percent)
+    /* A few long transactions may be a report, which visits all ranges of a family. */
+    if (s->client_percent < percent ||
+        (is_family && n->load.favourite == 0 && s->client != p->self))
         return 0;
     if (s->client == p->self || is_lasting)
         return s->client;
@@ -710,7 +711,7 @@ void placement_weigh(struct placement *p, struct tracked_range *n, const struct 
         n->tied_us = p->advanced_us;
     n->load.is_tied = !is_family && n->tied_us != 0 &&
                       p->advanced_us - n->tied_us < TIE_WINDOWS * p->settings.window_us;
-    if (s->client_txns >= FAVOURITE_TXNS && s->client_percent >= FAVOURITE_PERCENT)
+    if (KNOB_REACHED(s->client_txns, FAVOURITE_TXNS) && s->client_percent >= FAVOURITE_PERCENT)
         n->load.favourite = s->client;
     if (s->cpu_us > quiet_us(p) / 2 || (is_family && n->load.favourite != 0))
         n->load.client = find_client(p, n, is_family);
