@@ -3,6 +3,7 @@
 #include "base/hmap.h"
 #include "base/sort.h"
 #include "env/request.h"
+#include "kv/knobs.h"
 #include "kv/load_links.h"
 #include "kv/request.h"
 #include "range/descriptor.h"
@@ -29,9 +30,6 @@ enum {
     CLIENTS_MAX = 16,  /* that one sum distinguishes */
     LATEST_SAMPLES_MIN = 16,
     LATEST_PERCENT = 90,
-    /* Jobs, and transactions that read so many rows of a store, are not counted as clients. They
-     * read many ranges once, so following them would bring all those ranges to one node. */
-    BULK_ROWS = 512,
     CLIENT_PARTS = 8, /* clients with less than this fraction of the work are not reported */
 };
 
@@ -134,7 +132,7 @@ static void end_watch(struct load *l, size_t at)
     struct watch *w = &l->watches[at];
 
     for (; w->last != NULL && w->high.size > 0; w->last = w->last->earlier) {
-        if (w->rows >= BULK_ROWS && w->last->sample.bytes == 0)
+        if (KNOB_REACHED(w->rows, BULK_READ_ROWS) && w->last->sample.bytes == 0)
             w->last->sample.client = 0;
         if (is_row(load_key_slice(&w->last->sample.key))) {
             w->last->sample.low = w->low;
@@ -271,8 +269,8 @@ void load_note_served(struct load *l, const struct load_request *r)
     if (l == NULL || is_ignored(r))
         return;
     if (charge(l, cost_us))
-        take_sample(l, r->is_upkeep || r->rows >= BULK_ROWS ? 0 : client_of(l, r), r->txn_id,
-                    r->key, cost_us, 0);
+        take_sample(l, r->is_upkeep || KNOB_REACHED(r->rows, BULK_READ_ROWS) ? 0 : client_of(l, r),
+                    r->txn_id, r->key, cost_us, 0);
     if (l->watched[watch_of(r->txn_id)] == r->txn_id)
         l->watches[watch_of(r->txn_id)].rows += MAX(r->rows, (size_t)1);
     widen(l, r->txn_id, r->key, USE_READ);
