@@ -1,7 +1,7 @@
 /* A disk that is full or read-only, for any program and without rights to mount one (LD_PRELOAD):
  *
  * - BAD_DISK_FULL=FILE: while FILE exists, no file grows beyond the number of bytes it holds.
- * - BAD_DISK_SIZE=FILE: the same for all files of a directory together, so deletions make room.
+ * - BAD_DISK_SIZE=FILE: the same limit for the total of a directory, so deletions free space.
  * - BAD_DISK_LEFT=BYTES or FILE: what it says to have left; FILE, while it exists, holds the number.
  * - BAD_DISK_READ_ONLY=DIR: nothing below DIR is made or opened for writing.
  * - BAD_DISK_SYNC=FILE: once FILE exists, the next sync, or write that syncs, of a log removes it and
@@ -43,16 +43,24 @@ static long long number_in(const char *path)
     return bytes;
 }
 
-/* The bytes of all files in the directory of this one. */
-static long long used_beside(int fd)
+/* Returns the length of the file's path, or -1. */
+static ssize_t path_of(int fd, char *path, size_t size)
 {
-    char        link[64], path[4096] = {0};
+    char link[64];
+
+    snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
+    return readlink(link, path, size - 1);
+}
+
+/* The total size of the files in this file's directory. */
+static long long directory_size(int fd)
+{
+    char        path[4096] = {0};
     long long   bytes = 0;
     struct stat s;
     DIR        *dir;
 
-    snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
-    if (readlink(link, path, sizeof path - 1) < 0 || (dir = opendir(dirname(path))) == NULL)
+    if (path_of(fd, path, sizeof path) < 0 || (dir = opendir(dirname(path))) == NULL)
         return 0;
     for (const struct dirent *e; (e = readdir(dir)) != NULL;)
         bytes += fstatat(dirfd(dir), e->d_name, &s, 0) == 0 && S_ISREG(s.st_mode) ? s.st_size : 0;
@@ -67,7 +75,7 @@ static int has_room(int fd, long long end)
 
     if ((max < 0 && size < 0) || fstat(fd, &s) != 0 || end <= s.st_size)
         return 1;
-    return (max < 0 || end <= max) && (size < 0 || used_beside(fd) + end - s.st_size <= size);
+    return (max < 0 || end <= max) && (size < 0 || directory_size(fd) + end - s.st_size <= size);
 }
 
 static int is_read_only(const char *path)
@@ -104,12 +112,11 @@ static void count_sync(void)
 static int sync_fails(int fd)
 {
     const char *path = getenv("BAD_DISK_SYNC");
-    char        link[64], name[4096];
+    char        name[4096];
     ssize_t     n;
 
     count_sync();
-    snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
-    n = path != NULL ? readlink(link, name, sizeof name - 1) : -1;
+    n = path != NULL ? path_of(fd, name, sizeof name) : -1;
     if (n < 4 || strncmp(name + n - 4, ".log", 4) != 0 || unlink(path) != 0)
         return 0;
     errno = ENOSPC;
