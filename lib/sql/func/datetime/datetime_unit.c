@@ -35,7 +35,7 @@ static const struct {
     {" now today tomorrow yesterday infinity -infinity allballs ", UNIT_OTHER},
 };
 
-enum datetime_unit datetime_unit_find(slice name)
+static enum datetime_unit search(slice name)
 {
     char   padded[UNIT_NAME_MAX + 3] = " ";
     size_t n = MIN(name.size, (size_t)UNIT_NAME_MAX);
@@ -53,6 +53,24 @@ enum datetime_unit datetime_unit_find(slice name)
             return units[i].unit;
     }
     return UNIT_UNKNOWN;
+}
+
+/* The name is nearly always a constant, so the last result is kept. */
+enum datetime_unit datetime_unit_find(slice name)
+{
+    static _Thread_local struct {
+        char               name[UNIT_NAME_MAX];
+        size_t             size;
+        enum datetime_unit unit;
+    } last = {.unit = UNIT_UNKNOWN};
+
+    name.size = MIN(name.size, (size_t)UNIT_NAME_MAX);
+    if (!slice_eq(name, slice_make(last.name, last.size))) {
+        memcpy(last.name, name.data, name.size);
+        last.size = name.size;
+        last.unit = search(name);
+    }
+    return last.unit;
 }
 
 status datetime_unit_refused(const struct fn_call *call, slice name, bool is_known,
