@@ -156,6 +156,22 @@ static ALWAYS_INLINE __m256i in_range(const char *at, size_t width, __m256i low,
     return _mm256_cmpeq_epi32(_mm256_min_epu32(x, span), x);
 }
 
+/* AVX2 compares only signed numbers of 64 bits, so the sign bits are flipped. */
+TARGET("avx2")
+static ALWAYS_INLINE uint32_t select_word_of_eights(const char *at, __m256i low, __m256i span)
+{
+    __m256i  sign = _mm256_set1_epi64x(INT64_MIN), most = _mm256_xor_si256(span, sign);
+    uint32_t outside = 0;
+
+    for (unsigned i = 0; i < 8; i++) {
+        __m256i x = _mm256_xor_si256(_mm256_sub_epi64(load_vector(at + 32 * i), low), sign);
+
+        outside |= (uint32_t)_mm256_movemask_pd(_mm256_castsi256_pd(_mm256_cmpgt_epi64(x, most)))
+                   << 4 * i;
+    }
+    return ~outside;
+}
+
 TARGET("avx2")
 static ALWAYS_INLINE uint32_t select_word_avx2(const char *at, size_t width, __m256i low,
                                                __m256i span)
@@ -163,6 +179,8 @@ static ALWAYS_INLINE uint32_t select_word_avx2(const char *at, size_t width, __m
     enum { UNMIX_HALVES = 0xd8 }; /* the pack instructions work per register half */
     uint32_t word = 0;
 
+    if (width == 8)
+        return select_word_of_eights(at, low, span);
     if (width == 1)
         return (uint32_t)_mm256_movemask_epi8(in_range(at, 1, low, span));
     if (width == 2)
@@ -180,10 +198,10 @@ TARGET("avx2") static ALWAYS_INLINE __m256i in_all_lanes(uint64_t n, size_t widt
 {
     if (width <= 2)
         return width == 1 ? _mm256_set1_epi8((char)n) : _mm256_set1_epi16((short)n);
-    return _mm256_set1_epi32((int)n);
+    return width == 4 ? _mm256_set1_epi32((int)n) : _mm256_set1_epi64x((long long)n);
 }
 
-/* For widths of 1 to 4. Returns the number of rows processed. */
+/* Returns the number of rows processed. */
 TARGET("avx2")
 static size_t select_avx2(const struct column_block *b, const struct stored_column *c,
                           struct packed_range r, struct row_mask *mask)
@@ -220,7 +238,7 @@ static void select_packed(const struct column_block *b, const struct stored_colu
     size_t done = 0;
 
 #if defined(__x86_64__)
-    if (c->width > 0 && c->width < 8 && r.low + r.span <= column_width_mask(c) && has_avx2())
+    if (c->width > 0 && r.low + r.span <= column_width_mask(c) && has_avx2())
         done = select_avx2(b, c, r, mask);
 #endif
     select_rest(b, c, done, r, mask);

@@ -165,6 +165,19 @@ static size_t best_row(const int64_t *ints, bool is_max, struct live_rows rows)
     return best;
 }
 
+/* The vector's bounds often show that no row can improve the result. */
+static status add_extreme(const struct aggregate_input *in, struct extreme *e,
+                          struct live_rows rows, struct arena *a)
+{
+    const struct vector *v = in->values;
+    bool                 is_max = in->kernel == KERNEL_MAX;
+
+    if (v->has_bounds && e->any && in->type->datum_kind == DATUM_INT &&
+        (is_max ? v->high <= e->value.i : v->low >= e->value.i))
+        return STATUS_OK;
+    return update(in, e, best_row(v->ints, is_max, rows), a);
+}
+
 status aggregate_add_to_one(const struct aggregate_input *in, char *states, struct live_rows rows,
                             struct arena *a)
 {
@@ -188,7 +201,7 @@ status aggregate_add_to_one(const struct aggregate_input *in, char *states, stru
     }
     if (v->form == VECTOR_INTS) {
         if (in->kernel == KERNEL_MIN || in->kernel == KERNEL_MAX)
-            return update(in, state, best_row(v->ints, in->kernel == KERNEL_MAX, rows), a);
+            return add_extreme(in, state, rows, a);
         if (in->kernel == KERNEL_INT_SUM
                 ? add_int(state, sum_of(v, rows))
                 : add_exactly(state, sum_of(v, rows), v->scale, rows.count))
