@@ -56,6 +56,8 @@ void upgrade_apply(struct cluster *c)
                                            .newest = c->options.program_version,
                                            .active = version_of(c->upgrade.active)});
     engine_allow_field_zero(c->options.engine, c->upgrade.active >= gate_versions[GATE_WRITER_IDS]);
+    if (c->upgrade.active >= gate_versions[GATE_ROW_GROUPS])
+        engine_allow_row_groups(c->options.engine);
     if (c->upgrade.active >= CLUSTER_VERSION_OLDEST) { /* or else an older release may return */
         engine_separate_history(c->options.engine);
         engine_allow_columns(c->options.engine);

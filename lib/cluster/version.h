@@ -31,6 +31,7 @@ enum { CLUSTER_VERSION_OLDEST = 5, CLUSTER_VERSION_NEWEST = 6 };
     X(DATABASE_LOCALES, 6, "a database whose order follows its locale")                            \
     X(ORDERED_STREAMS, 6, "streams that keep the order of all changes")                            \
     X(RANGE_SPANS, 6, "ranges with several spans")                                                 \
+    X(ROW_GROUPS, 6, "SSTables with row groups")                                                   \
     X(RECORDED_MIGRATIONS, 6, "a record of the catalog's migrations")
 
 enum gate {

@@ -10,6 +10,8 @@
     X(COMMIT_MESSAGE_SIZE, 512 << 10, 512, 16 << 10)                                               \
     /* A transaction that reads so many rows of a store attracts no lease. */                      \
     X(BULK_READ_ROWS, 512, 8, 128)                                                                 \
+    /* Bytes of column chunks at which a scan's batch ends. They stay pinned in the cache. */      \
+    X(SCAN_CHUNK_BYTES, 2 << 20, 256, 16 << 10)                                                    \
     /* A parallel commit keeps its writes in memory, and sends one message to each store. */       \
     X(PARALLEL_COMMIT_SIZE_MAX, 512 << 10, 128, 8192)                                              \
     /* A two-phase commit prepares the writes of one range in parts of this size. */               \

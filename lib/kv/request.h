@@ -39,6 +39,7 @@ struct kv_read {
 };
 
 struct block_slice; /* storage/block_slice.h */
+struct chunk_chooser;
 
 struct kv_row {
     slice               key, value;
@@ -56,25 +57,26 @@ enum kv_scan_end {
 };
 
 struct kv_scan {
-    slice               start, end; /* empty `end`: unbounded */
-    bool                reverse, with_ts;
-    size_t              rows_max, bytes_max; /* at least one row is read, whatever its size */
-    struct engine_pins *pins;                /* pins large values in place; NULL: all are copied */
+    slice                 start, end; /* empty `end`: unbounded */
+    bool                  reverse, with_ts;
+    size_t                rows_max, bytes_max; /* at least one row is read, whatever its size */
+    struct engine_pins   *pins; /* pins large values in place; NULL: all are copied */
     /* A forward scan with pins may return this many rows in block slices. Each block slice counts
      * as one row toward `rows_max`. */
-    size_t              block_rows_max;
+    size_t                block_rows_max;
+    struct chunk_chooser *chooser; /* for these slices; may be NULL */
     /* If not 0, return only the tombstones that are newer than this, unordered. The limits and the
      * uncertainty interval are ignored. */
-    hlc_ts              deleted_after;
+    hlc_ts                deleted_after;
     /* If not 0, return all versions that are newer than this (versions.h). */
-    hlc_ts              changed_after;
+    hlc_ts                changed_after;
     /* Results; rows and resume are in the arena. */
-    struct arena       *arena;
-    struct kv_row      *rows;
-    size_t              row_count;
-    enum kv_scan_end    ended;
-    slice               resume; /* forward: the next start; reverse: the next end */
-    hlc_ts              uncertain_ts;
+    struct arena         *arena;
+    struct kv_row        *rows;
+    size_t                row_count;
+    enum kv_scan_end      ended;
+    slice                 resume; /* forward: the next start; reverse: the next end */
+    hlc_ts                uncertain_ts;
 };
 
 static inline size_t scan_rows_wanted(const struct kv_scan *scan)

@@ -49,6 +49,11 @@ void engine_allow_columns(struct engine *e)
     e->columns.is_allowed = true;
 }
 
+void engine_allow_row_groups(struct engine *e)
+{
+    e->columns.allows_groups = true;
+}
+
 void engine_allow_field_zero(struct engine *e, bool allows)
 {
     e->columns.bars_field_zero = !allows;

@@ -42,18 +42,31 @@ static bool numbers_are_sound(const struct checker *k, const struct stored_colum
            column_is_within_bounds(k->block, c);
 }
 
-static bool strings_are_sound(const struct checker *k, const struct stored_column *c, size_t count)
+static ALWAYS_INLINE size_t offset_at(const char *offsets, size_t width, size_t at)
+{
+    return width == 2 ? get_u16le(offsets + 2 * at) : get_u32le(offsets + 4 * at);
+}
+
+static ALWAYS_INLINE bool offsets_are_sound(const struct checker *k, const struct stored_column *c,
+                                            size_t count, size_t width)
 {
     const char *offsets = column_block_at(k->block, MIN((size_t)c->strings, k->end));
     bool        falls = false;
 
-    if (c->stride != COLUMN_STRIDE_VARIES)
-        return is_inside(k, c->strings, count * c->stride);
-    if (!is_inside(k, c->strings, 2 * (count + 1)))
+    if (!is_inside(k, c->strings, width * (count + 1)))
         return false;
     for (size_t i = 0; i < count; i++)
-        falls |= get_u16le(offsets + 2 * i + 2) < get_u16le(offsets + 2 * i);
-    return !falls && get_u16le(offsets) >= k->start && get_u16le(offsets + 2 * count) <= k->end;
+        falls |= offset_at(offsets, width, i + 1) < offset_at(offsets, width, i);
+    return !falls && offset_at(offsets, width, 0) >= k->start &&
+           offset_at(offsets, width, count) <= k->end;
+}
+
+static bool strings_are_sound(const struct checker *k, const struct stored_column *c, size_t count)
+{
+    if (c->stride == COLUMN_STRIDE_LONG)
+        return k->block->layout == CHUNK_LAYOUT && offsets_are_sound(k, c, count, 4);
+    return c->stride == COLUMN_STRIDE_VARIES ? offsets_are_sound(k, c, count, 2)
+                                             : is_inside(k, c->strings, count * c->stride);
 }
 
 static bool encoding_is_sound(const struct stored_column *c)
@@ -75,6 +88,14 @@ static bool column_is_sound(const struct checker *k, const struct stored_column 
     if (c->presence != 0 && !is_inside(k, c->presence, (k->block->count + 7u) / 8))
         return false;
     return string_count(k->block, c) == 0 || strings_are_sound(k, c, string_count(k->block, c));
+}
+
+/* Checks a field of a row group, whose data is elsewhere. */
+static bool description_is_sound(const struct stored_column *c)
+{
+    if (c->presence > 1 || c->least > c->greatest)
+        return false;
+    return c->encoding == COLUMN_UNCOPIED ? c->syntax == FIELD_SIZED : encoding_is_sound(c);
 }
 
 /* Checks a built-in column: keys, times or heads. */
@@ -134,13 +155,14 @@ static status check_header(slice raw, struct checker *k)
 
     if (raw.size < sizeof *b + COLUMN_BLOCK_PADDING || raw.size > COLUMN_BLOCK_SIZE_MAX)
         return status_new(ST_CORRUPT, "a block of columns cannot have %zu bytes", raw.size);
-    if (b->layout != COLUMN_BLOCK_LAYOUT || b->level != 0)
+    if ((b->layout != COLUMN_BLOCK_LAYOUT && !is_row_group(b)) || b->level != 0)
         return status_new(ST_CORRUPT, "the block is not a column block");
     *k = (struct checker){.block = b,
                           .start = sizeof *b + b->field_count * sizeof *b->fields + b->prefix_size,
                           .end = raw.size - COLUMN_BLOCK_PADDING};
     if (b->count == 0 || b->count > COLUMN_BLOCK_ROWS_MAX || b->prefix_size == 0 ||
-        b->field_count > COLUMN_BLOCK_FIELDS_MAX || k->start > k->end)
+        b->field_count > (is_row_group(b) ? ROW_GROUP_FIELDS_MAX : COLUMN_BLOCK_FIELDS_MAX) ||
+        k->start > k->end)
         return status_new(ST_CORRUPT,
                           "%u entries, %u fields and a prefix of %u bytes do not fit the block",
                           b->count, b->field_count, b->prefix_size);
@@ -163,11 +185,24 @@ status column_block_check(slice raw)
         const struct stored_column *c = &b->fields[i];
 
         if ((i > 0 && c->number <= last) || c->number > COLUMN_HEAD_MAX ||
-            (c->number == 0) != (c->syntax == FIELD_FOUR) || !column_is_sound(&k, c))
+            (c->number == 0) != (c->syntax == FIELD_FOUR) ||
+            !(is_row_group(b) ? description_is_sound(c) : column_is_sound(&k, c)))
             return status_new(ST_CORRUPT, "column %zu of the block is damaged", i);
     }
-    if (b->value_buffer_size != column_block_buffer_size(b))
+    if (!is_row_group(b) && b->value_buffer_size != column_block_buffer_size(b))
         return status_new(ST_CORRUPT, "the block has a wrong bound for its values");
+    return STATUS_OK;
+}
+
+status chunk_check(slice raw)
+{
+    const struct column_block *b = (const void *)raw.data;
+    struct checker             k = {
+                    .block = b, .start = sizeof *b + sizeof *b->fields, .end = raw.size - COLUMN_BLOCK_PADDING};
+
+    if (raw.size < k.start + COLUMN_BLOCK_PADDING || b->layout != CHUNK_LAYOUT || b->count == 0 ||
+        b->count > COLUMN_BLOCK_ROWS_MAX || b->field_count != 1 || !column_is_sound(&k, b->fields))
+        return status_new(ST_CORRUPT, "the block is not a valid chunk of a row group");
     return STATUS_OK;
 }
 

@@ -9,7 +9,11 @@
  * No field number exceeds the head. A first step of 0 introduces the field 0, which has four bytes.
  * The block records only how each field is delimited. It has no
  * types, and reproduces the exact bytes of every value. A reader that knows the types must check
- * them against the block before it reads a column directly. */
+ * them against the block before it reads a column directly.
+ *
+ * Wide rows use two more layouts of the same struct. The header of a *row group* has keys, times,
+ * heads and the descriptions of the fields, but not their data. A *chunk* has only one field with
+ * its data: either a field of the group, or the whole values of some of its rows. */
 #ifndef LINERA_STORAGE_COLUMNS_H
 #define LINERA_STORAGE_COLUMNS_H
 
@@ -19,6 +23,10 @@
 
 enum {
     COLUMN_BLOCK_LAYOUT = 3,
+    ROW_GROUP_LAYOUT = 4,
+    CHUNK_LAYOUT = 5,
+    ROW_GROUP_FIELDS_MAX = 1024,
+    CHUNK_SIZE_MAX = 16 << 20,
     COLUMN_BLOCK_SIZE_MAX = 65535 - 16,
     COLUMN_BLOCK_ROWS_MAX = 1024,
     COLUMN_BLOCK_FIELDS_MAX = 128,
@@ -27,6 +35,7 @@ enum {
     COLUMN_HEAD_MAX = 16383,
     COLUMN_CODES_MAX = 256,
     COLUMN_SCALE_MAX = 38,
+    COLUMN_STRIDE_LONG = 0xfffe, /* sizes vary, and offsets have 32 bits; only in a chunk */
     COLUMN_STRIDE_VARIES = 0xffff,
 };
 
@@ -53,16 +62,18 @@ enum column_encoding {
     COLUMN_DECIMALS,
     COLUMN_STRINGS,    /* one string per row, without its length prefix */
     COLUMN_DICTIONARY, /* codes from 0, and one string per code */
+    COLUMN_UNCOPIED,   /* only in a row group: the strings are so long that they have no chunk */
 };
 
-/* Describes one column. Offsets are relative to the start of the block. */
+/* Describes one column. Offsets are relative to the start of the block. In the fields of a row
+ * group, `presence` is 0 or 1, and `width`, `stride` and the other offsets are 0. */
 struct stored_column {
     int64_t  least, greatest; /* bounds of the numbers */
     uint16_t number;          /* of the field */
     uint8_t  syntax, encoding;
     uint8_t  width; /* bytes per number, stored minus `least`: 0, 1, 2, 4 or 8 */
     uint8_t  scale;
-    uint16_t stride;   /* the size of every string, or COLUMN_STRIDE_VARIES */
+    uint16_t stride;   /* the size of every string, or COLUMN_STRIDE_LONG or _VARIES */
     uint16_t presence; /* offset of the presence bitmap; 0: all rows have the field */
     uint16_t numbers;
     /* Offset of the first string. If sizes vary: offset of an array with the offset of each string
@@ -72,10 +83,15 @@ struct stored_column {
 };
 
 struct column_block {
-    uint8_t              layout, level;
-    uint16_t             count, prefix_size, field_count;
-    uint32_t             entry_bytes;       /* total size of keys and values */
-    uint32_t             value_buffer_size; /* most that column_block_value() writes */
+    uint8_t  layout, level;
+    uint16_t count, prefix_size, field_count;
+    uint32_t entry_bytes; /* total size of keys and values */
+    union {
+        uint32_t value_buffer_size; /* most that column_block_value() writes */
+        struct {                    /* of a row group: see lsm/sstable/row_group.h */
+            uint16_t directory, row_chunk_count;
+        };
+    };
     /* The keys without their common prefix. The bounds are string_head() of the first and the last
      * key. */
     struct stored_column keys;
@@ -86,8 +102,15 @@ struct column_block {
 
 /* Validates untrusted bytes, which must be 8-byte aligned. On success they form a struct
  * column_block, no function here reads outside them, and all numbers are within their bounds.
- * Otherwise returns CORRUPT. */
+ * Otherwise returns CORRUPT. It accepts a row group too, but does not check its directory. */
 status column_block_check(slice raw) MUST_CHECK;
+/* The same for a chunk. */
+status chunk_check(slice raw) MUST_CHECK;
+
+static inline bool is_row_group(const struct column_block *b)
+{
+    return b->layout == ROW_GROUP_LAYOUT;
+}
 
 /* Computes the correct value_buffer_size for an otherwise valid block. */
 uint32_t column_block_buffer_size(const struct column_block *b);
@@ -135,8 +158,13 @@ static inline slice column_string(const struct column_block *b, const struct sto
 {
     const char *offsets;
 
-    if (c->stride != COLUMN_STRIDE_VARIES)
+    if (c->stride < COLUMN_STRIDE_LONG)
         return slice_make(column_block_at(b, c->strings + at * c->stride), c->stride);
+    if (c->stride == COLUMN_STRIDE_LONG) {
+        offsets = column_block_at(b, c->strings + 4 * at);
+        return slice_make(column_block_at(b, get_u32le(offsets)),
+                          get_u32le(offsets + 4) - get_u32le(offsets));
+    }
     offsets = column_block_at(b, c->strings + 2 * at);
     return slice_make(column_block_at(b, get_u16le(offsets)),
                       (size_t)(get_u16le(offsets + 2) - get_u16le(offsets)));
@@ -155,7 +183,8 @@ enum { DECIMAL_HEADER_SIZE = 3, DECIMAL_BUFFER_SIZE = DECIMAL_HEADER_SIZE + 8 };
  * bytes. */
 slice column_decimal(const struct stored_column *c, int64_t number, char *scratch);
 
-/* Reassembles the value of an entry. `scratch` has b->value_buffer_size bytes. */
+/* Reassembles the value of an entry; not in a row group. `scratch` has b->value_buffer_size
+ * bytes. */
 slice column_block_value(const struct column_block *b, size_t pos, char *scratch);
 /* Prefetches all columns of that value into the CPU cache. */
 void  column_block_prefetch(const struct column_block *b, size_t pos);

@@ -177,8 +177,8 @@ bool engine_iter_pin(struct engine_iter *it, struct engine_pins *pins)
 
 void engine_unpin(struct engine_pins *pins)
 {
-    while (pins->count > 0)
-        pins->release(pins->blocks[--pins->count]);
+    for (; pins->count > 0; pins->count--)
+        pins->blocks[pins->count - 1].release(pins->blocks[pins->count - 1].block);
 }
 
 status engine_iter_first(struct engine_iter *it)

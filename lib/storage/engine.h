@@ -182,6 +182,7 @@ struct engine_iter_options {
     slice                   prefix;     /* only keys with this prefix; copied */
     hlc_ts                  ts;
     hlc_ts                  newer_than;
+    bool                    defers_values; /* to engine_iter_take() (block_slice.h) */
 };
 
 /* An iterator and its current entry. Callers must not modify the fields. An iterator sees its
@@ -212,9 +213,11 @@ status MAY_YIELD engine_iter_prev(struct engine_iter *it) MUST_CHECK;
 
 /* Pinned blocks, which keep values valid for a reader. A zeroed struct is empty. */
 struct engine_pins {
-    void (*release)(void *block);
     size_t count;
-    void  *blocks[64];
+    struct {
+        void *block;
+        void (*release)(void *block);
+    } blocks[64];
 };
 
 /* Keeps it->value of a valid iterator valid until engine_unpin(), even after the iterator is

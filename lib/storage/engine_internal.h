@@ -95,7 +95,7 @@ struct engine_history {
 
 /* Whether new SSTables get column blocks. */
 struct engine_columns {
-    bool is_allowed, is_off, bars_field_zero;
+    bool is_allowed, is_off, bars_field_zero, allows_groups;
 };
 
 struct engine {

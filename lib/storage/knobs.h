@@ -26,6 +26,12 @@
     X(DATA_BLOCK_SIZE, 32 << 10, 1024, 4096)                                                       \
     /* Rows in a column block. The default is the limit of the format. */                          \
     X(COLUMN_BLOCK_ROWS, 1024, 32, 128)                                                            \
+    /* Rows above this size are too wide for column blocks, and may get row groups instead. */     \
+    X(WIDE_ROW_SIZE, 256, 8, 256)                                                                  \
+    /* Bytes of keys and values at which a row group ends. */                                      \
+    X(ROW_GROUP_SIZE, 4 << 20, 4 << 10, 256 << 10)                                                 \
+    /* A row group has no chunk for a field with a greater average size. */                        \
+    X(COPIED_FIELD_SIZE_MAX, 1024, 16, 256)                                                        \
     /* Shorter scans do not count toward converting rows to column blocks. */                      \
     X(COLUMN_SCAN_ROWS_MIN, 512, 2, 16)                                                            \
     /* The chance that a scanned span is compacted or converted regardless of cost. */             \

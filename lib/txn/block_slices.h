@@ -14,11 +14,11 @@ struct txn_found {
 };
 
 /* As txn_cursor_next(), which must not be called on the cursor afterwards. The cursor must be
- * forward and non-locking.
+ * forward and non-locking. `chooser` may be NULL, and must be the same in each call.
  *
  * A block slice is valid until the cursor is closed or is called without `keeps`. With `keeps`,
  * NO_DATA may also mean that the cursor would have to unpin its blocks to continue. */
-status MAY_YIELD txn_cursor_next_block_slice(struct txn_cursor *c, bool keeps,
-                                             struct txn_found *out) MUST_CHECK;
+status MAY_YIELD txn_cursor_next_block_slice(struct txn_cursor *c, struct chunk_chooser *chooser,
+                                             bool keeps, struct txn_found *out) MUST_CHECK;
 
 #endif

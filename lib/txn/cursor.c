@@ -366,6 +366,7 @@ static status ask_store(struct txn_cursor *c)
         .bytes_max = KNOB(CURSOR_BYTES_MAX) * factor,
         .pins = c->pins,
         .block_rows_max = c->txn->buffer.range_deletes == NULL ? c->block_rows : 0,
+        .chooser = c->chooser,
         .arena = c->rows,
     };
     TRY_RETURN(c->is_current ? scan_current(c) : scan_at_read_ts(c));
@@ -736,7 +737,8 @@ status txn_cursor_next(struct txn_cursor *c, slice *key, slice *value)
 }
 
 /* A short scan ends within its first batch, for which single rows are cheaper. */
-status txn_cursor_next_block_slice(struct txn_cursor *c, bool keeps, struct txn_found *out)
+status txn_cursor_next_block_slice(struct txn_cursor *c, struct chunk_chooser *chooser, bool keeps,
+                                   struct txn_found *out)
 {
     struct merged_row row;
 
@@ -745,6 +747,7 @@ status txn_cursor_next_block_slice(struct txn_cursor *c, bool keeps, struct txn_
     if (c->block_rows == 0 && KNOB_EXCEEDED(c->batch_rows, CURSOR_FIRST_ROWS))
         c->block_rows = c->batch_rows;
     c->keeps_batch = keeps;
+    c->chooser = chooser;
     TRY_RETURN(next_merged(c, &row));
     c->gave_own = row.own;
     c->txn->usage.read_bytes += row.key.size + row.value.size + block_slice_size(&row.block_slice);

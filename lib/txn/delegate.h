@@ -107,8 +107,8 @@ void remote_leaf_seek(struct remote_leaf *d, struct kv_span span, size_t rows_ma
 status MAY_YIELD remote_leaf_next(struct remote_leaf *d, slice *key, slice *value) MUST_CHECK;
 /* The same, as txn_cursor_next_block_slice() (block_slices.h). */
 struct txn_found;
-status MAY_YIELD remote_leaf_next_block_slice(struct remote_leaf *d, bool keeps,
-                                              struct txn_found *out) MUST_CHECK;
+status MAY_YIELD remote_leaf_next_block_slice(struct remote_leaf *d, struct chunk_chooser *chooser,
+                                              bool keeps, struct txn_found *out) MUST_CHECK;
 
 /* After NO_DATA: the first key that another node must read, borrowed. Empty if there is none. */
 slice  remote_leaf_moved_at(const struct remote_leaf *d);

@@ -9,17 +9,18 @@
 enum { BATCH_ROWS_MAX = 1024, BATCH_BYTES_MAX = 256 << 10 };
 
 struct remote_leaf {
-    struct kv         *kv;
-    struct leaf_state  state; /* its writes are those not yet consumed */
-    struct arena      *rows;  /* of `scan` */
-    struct kv_scan     scan;
-    struct kv_row      point; /* its only row, if the span is a point */
-    size_t             at, rows_max;
-    struct buf         covered; /* all keys below this one have been fetched */
-    bool               has_moved;
-    hlc_ts             uncertain_ts;
-    size_t             block_rows; /* rows that the next batch may return in block slices */
-    struct engine_pins pins;       /* of `scan` */
+    struct kv            *kv;
+    struct leaf_state     state; /* its writes are those not yet consumed */
+    struct arena         *rows;  /* of `scan` */
+    struct kv_scan        scan;
+    struct kv_row         point; /* its only row, if the span is a point */
+    size_t                at, rows_max;
+    struct buf            covered; /* all keys below this one have been fetched */
+    bool                  has_moved;
+    hlc_ts                uncertain_ts;
+    size_t                block_rows; /* rows that the next batch may return in block slices */
+    struct chunk_chooser *chooser;
+    struct engine_pins    pins; /* of `scan` */
 };
 
 static bool is_sound(const struct leaf_state *w)
@@ -106,6 +107,7 @@ static status fetch(struct remote_leaf *d)
                                .bytes_max = BATCH_BYTES_MAX,
                                .pins = d->block_rows > 0 ? &d->pins : NULL,
                                .block_rows_max = d->block_rows,
+                               .chooser = d->chooser,
                                .arena = d->rows};
     TRY_RETURN(kv_span_is_point(&d->state.span)
                    ? get_point(d)
@@ -154,8 +156,10 @@ status remote_leaf_next(struct remote_leaf *d, slice *key, slice *value)
     return STATUS_OK;
 }
 
-status remote_leaf_next_block_slice(struct remote_leaf *d, bool keeps, struct txn_found *out)
+status remote_leaf_next_block_slice(struct remote_leaf *d, struct chunk_chooser *chooser,
+                                    bool keeps, struct txn_found *out)
 {
+    d->chooser = chooser;
     d->block_rows = MAX(d->block_rows, (size_t)BATCH_ROWS_MAX);
     return next_merged(d, keeps, out);
 }

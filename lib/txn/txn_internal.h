@@ -218,33 +218,34 @@ struct txn_cursor {
     enum lock_strength    lock;
     enum lock_wait        wait;
     uint32_t              seq; /* sees writes of earlier statements */
-    hlc_ts              ts; /* READ COMMITTED: its own snapshot; else 0, to use the transaction's */
-    hlc_ts              limit; /* the uncertainty limit of `ts` */
-    size_t              batch_rows;
-    struct kv_fetch     rows_wanted; /* with the first batch; an empty prefix: none */
-    size_t              block_rows;  /* rows that the next batch may return in block slices */
-    bool                keeps_batch; /* txn_cursor_next_block_slice() must not fetch */
-    struct kv_scan      scan;
-    struct engine_pins *pins;    /* of that batch */
-    size_t              at;      /* next row of the batch */
-    struct kv_scan      fetched; /* from a remote store: more rows than `scan` has */
-    size_t              shown;   /* rows of `fetched` already moved to `scan` */
-    hlc_ts              fetched_ts;
-    bool                done;        /* this is the last batch */
-    struct buf          from;        /* where the next batch begins (forward) or ends (reverse) */
-    struct keymap_node *own;         /* next own write */
-    struct spill_scan  *spill;       /* spilled writes; NULL: none, or `spill_waits` */
-    bool                spill_waits; /* `spill` must be opened at `spill_from` */
-    struct buf          spill_from;  /* its first key, or in reverse its exclusive end */
-    bool                spill_given; /* its row was returned, and is valid until the next call */
-    struct buf          given;       /* a copy of the last returned row, if the buffer may spill */
-    struct buf          read_upto;   /* locking scans: how far the read set extends */
-    bool                row_changed, gave_own; /* of the row returned last */
-    size_t              charged; /* to the transaction's account, by txn_keep_view() */
+    hlc_ts          ts;    /* READ COMMITTED: its own snapshot; else 0, to use the transaction's */
+    hlc_ts          limit; /* the uncertainty limit of `ts` */
+    size_t          batch_rows;
+    struct kv_fetch rows_wanted; /* with the first batch; an empty prefix: none */
+    size_t          block_rows;  /* rows that the next batch may return in block slices */
+    bool            keeps_batch; /* txn_cursor_next_block_slice() must not fetch */
+    struct kv_scan  scan;
+    struct chunk_chooser *chooser;
+    struct engine_pins   *pins;    /* of that batch */
+    size_t                at;      /* next row of the batch */
+    struct kv_scan        fetched; /* from a remote store: more rows than `scan` has */
+    size_t                shown;   /* rows of `fetched` already moved to `scan` */
+    hlc_ts                fetched_ts;
+    bool                  done;        /* this is the last batch */
+    struct buf            from;        /* where the next batch begins (forward) or ends (reverse) */
+    struct keymap_node   *own;         /* next own write */
+    struct spill_scan    *spill;       /* spilled writes; NULL: none, or `spill_waits` */
+    bool                  spill_waits; /* `spill` must be opened at `spill_from` */
+    struct buf            spill_from;  /* its first key, or in reverse its exclusive end */
+    bool                  spill_given; /* its row was returned, and is valid until the next call */
+    struct buf            given;     /* a copy of the last returned row, if the buffer may spill */
+    struct buf            read_upto; /* locking scans: how far the read set extends */
+    bool                  row_changed, gave_own; /* of the row returned last */
+    size_t                charged; /* to the transaction's account, by txn_keep_view() */
     /* For a view at READ COMMITTED: once its read set is discarded, its snapshot cannot advance. */
-    bool                has_read, is_fixed;
-    struct buf          observed;          /* kv_save_observed() */
-    bool                keeps_loose_reads; /* txn_open_loose() */
+    bool                  has_read, is_fixed;
+    struct buf            observed;          /* kv_save_observed() */
+    bool                  keeps_loose_reads; /* txn_open_loose() */
 };
 
 /* The timestamp at which the cursor reads. */

@@ -94,7 +94,7 @@ static status put_block(void *ctx, const struct table_block *b)
     key_or_null(r, b->least);
     key_or_null(r, b->greatest);
     if (b->kind == TABLE_BLOCK_DATA && b->count > 0)
-        rows_text(r, b->has_columns ? "columns" : "rows");
+        rows_text(r, b->is_group ? "group" : b->has_columns ? "columns" : "rows");
     else
         rows_null(r);
     return rows_next(r);
@@ -160,13 +160,6 @@ static status put_number(struct dump *d, const char *name, uint64_t value)
     return rows_next(&d->rows);
 }
 
-static uint64_t version_of(const struct table_footer *f)
-{
-    if (f->has_parts)
-        return f->has_columns ? TABLE_VERSION_COLUMNS : TABLE_VERSION_PARTS;
-    return f->seal.key_id != 0 ? TABLE_VERSION_ENCRYPTED : TABLE_VERSION;
-}
-
 static status put_properties(struct dump *d, const struct table_properties *p)
 {
     const struct {
@@ -208,7 +201,7 @@ status dump_sst_properties(struct dump *d)
         return dump_count_corruption(d, st);
     st = put_properties(d, lsm_table_properties(t));
     if (st_ok(st))
-        st = put_number(d, "version", version_of(lsm_table_footer(t)));
+        st = put_number(d, "version", table_footer_version(lsm_table_footer(t)));
     lsm_table_close(t);
     return st;
 }

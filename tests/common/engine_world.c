@@ -49,6 +49,7 @@ static void open_engine(struct engine_world *w)
     if (w->kind->place != PLACE_FILES) /* which keep to the older tables */
         engine_separate_history(w->e);
     engine_allow_columns(w->e);
+    engine_allow_row_groups(w->e);
     w->e->history.gaps.run_least = 2;
 }
 

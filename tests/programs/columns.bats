@@ -57,7 +57,7 @@ sums() { [ "$(q "select count(*), sum(v), sum(k), count(distinct w) from $1 wher
     table=$(find "$STORE" -name '*.sst' -printf '%s %p\n' | sort -n | tail -1 | cut -d' ' -f2-)
     block=$(linera-dump sst "$table" --show blocks --format ndjson | jq -s 'map(select(.layout == "columns")) | .[length / 2 | floor].offset')
     ((block > 0))
-    [ "$(linera-dump sst "$table" --show properties --format ndjson | jq -r 'select(.property == "version") | .value')" = 4 ]
+    [ "$(linera-dump sst "$table" --show properties --format ndjson | jq -r 'select(.property == "version") | .value')" = 5 ]
     printf damaged | dd of="$table" bs=1 seek=$((block + 9)) conv=notrunc status=none
     start_node "$STORE" "$SMALL"
     run -1 q 'select sum(v) from t'
@@ -74,4 +74,27 @@ sums() { [ "$(q "select count(*), sum(v), sum(k), count(distinct w) from $1 wher
     until_true 60 stays_in_rows
     linera-admin settings set node.column_blocks 1 --http "http://127.0.0.1:$HTTP_PORT"
     until_true 60 is_converted
+}
+
+@test "scans of wide rows cause row groups, and a damaged column chunk is rebuilt without a failed query" {
+    local table block
+    chunks_in() { linera-dump sst "$1" --show blocks --format ndjson | jq -s 'map(select(.kind == "column"))'; }
+    is_right() { [ "$(q 'select sum(v), sum(length(w)) from t')" = '14985000|12000000' ]; }
+    is_grouped() { before=$(column_rows) && q 'select sum(v) from t' >/dev/null && [ "$(column_rows)" -gt $((before + 29000)) ]; }
+    start_node "$STORE"
+    q "create table t (k int primary key, v int, w text); insert into t select i, i % 1000, rpad(md5(i::text), 400) from generate_series(1, 30000) i"
+    until_true 120 is_grouped
+    is_right
+    stop_node
+    linera-dump store "$STORE" --verify
+    table=$(find "$STORE" -name '*.sst' -printf '%s %p\n' | sort -n | tail -1 | cut -d' ' -f2-)
+    block=$(chunks_in "$table" | jq '.[length / 2 | floor:][:3] | max_by(.size).offset')
+    printf damaged | dd of="$table" bs=1 seek=$((block + 9)) conv=notrunc status=none
+    start_node "$STORE"
+    is_right
+    until_true 120 test ! -e "$table"
+    is_right
+    is_grouped
+    stop_node
+    linera-dump store "$STORE" --verify
 }

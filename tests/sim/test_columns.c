@@ -52,7 +52,7 @@ static void transpose_main(UNUSED struct env *env, void *engine)
     struct lsm_span   all = {slice_make(bounds, 1), slice_make(bounds + 1, 1)};
 
     assert_st_ok(lsm_compact_span(lsm_of(engine), all, HLC_TS_MAX));
-    assert_st_ok(lsm_convert_to_columns(lsm_of(engine), all));
+    assert_st_ok(lsm_convert_to_columns(lsm_of(engine), all, true));
 }
 
 static void transpose(const struct world *w)
@@ -100,18 +100,24 @@ static void close_world(struct world *w)
     " md5((i % 5)::text)::uuid, i * interval '1 day 1 s', 'c' || abs(i) % 3"
 #define ROW_COLUMNS "(a, k, g, big, price, mixed, flag, f, day, word, note, empty, u, span, code)"
 
-static void make_table(struct world *w)
+static void make_table(struct world *w, uint64_t seed)
 {
     static const char *const keys[] = {", primary key (a, k)", ", primary key (k)",
                                        ", primary key (code, k)", ""};
+    /* From column blocks, over row groups with all columns, to those that leave a column out. */
+    static const char *const paddings[] = {
+        "null", "repeat('p', 300)", "repeat(md5(random()::text), (random() * 6)::int)",
+        "repeat(md5(random()::text), 100)",
+        "repeat('p', case when random() < 0.004 then 1000000 else 20 end)"};
 
     buf_reset(&w->sql);
     buf_printf(
         &w->sql,
         "create table t (a int2, k int, g int, big int8, price numeric(12, 2), mixed numeric,"
         " flag bool, f float8, day date, word text, note text, empty text, u uuid,"
-        " span interval, code text%s); create index on t (big, g) include (price)",
-        ONE_OF(w, keys));
+        " span interval, code text, padding text default %s%s);"
+        " create index on t (big, g) include (price)",
+        paddings[seed / 2 % ARRAY_LEN(paddings)], ONE_OF(w, keys));
     must(w->writer, buf_cstr(&w->sql));
     must(w->writer, "insert into t " ROW_COLUMNS " select " ROW_VALUES
                     " from generate_series(-100, 800) i where i % 10 <> 9");
@@ -154,6 +160,14 @@ static void compare_some(struct world *w)
 {
     static const char *const queries[] = {
         DIGEST("select * from t"),
+        DIGEST("select k, md5(padding) from t where g = 2 and price > #"),
+        DIGEST("select * from t order by big, k limit 5"),
+        DIGEST("select * from t where flag order by big desc, k limit 3"),
+        DIGEST("select k, note from t order by day desc nulls last, k limit 4 offset 2"),
+        DIGEST("select g, (select min(k) from (select k from t where a >= x.g order by big nulls "
+               "first, k limit 2) s)"
+               " from generate_series(#, #, 300) x (g)"),
+        DIGEST("select min(big), max(big), min(day), max(price) from t where k > #"),
         DIGEST("select ctid, k from t where g = 3"),
         DIGEST("select xmin, k from t where g < 4"),
         DIGEST("select * from t where k between # and #"),
@@ -194,11 +208,11 @@ static void random_changes(UNUSED void **state)
 {
     unsigned long long seed, to;
 
-    for (test_seed_range(&seed, &to, 4); test_at_seed(seed, to); seed++) {
+    for (test_seed_range(&seed, &to, 10); test_at_seed(seed, to); seed++) {
         struct world w;
 
         open_world(&w, seed);
-        make_table(&w);
+        make_table(&w, seed);
         for (size_t round = 0; round < ROUNDS; round++) {
             uint64_t dice = prng_below(&w.prng, 10);
 
@@ -314,6 +328,111 @@ static void scans_bring_columns(UNUSED void **state)
     close_world(&w);
 }
 
+/* ---- row groups ---- */
+
+static void make_wide(struct world *w)
+{
+    open_world(w, 1);
+    must(w->writer, "create table wide (k int primary key, n int, m int, a text, b text);"
+                    "insert into wide select i, i, i * 7919 % 6007, repeat(md5(i::text), 5),"
+                    " repeat(md5('b' || i), 5) from generate_series(1, 6000) i");
+}
+
+/* Also checks that the scan has not read the rows instead. */
+static uint64_t bytes_loaded_by(struct world *w, const char *sql, const char *answer)
+{
+    const struct lsm_metrics *m = &lsm_of(node_engine(lab_node(w->lab, 1)))->metrics;
+    uint64_t                  bytes = metric_get(&m->chunk_bytes), rows = column_rows(w);
+
+    assert_string_equal(must(w->reader, sql), answer);
+    assert_in_range(column_rows(w) - rows, 5900, 6000);
+    return metric_get(&m->chunk_bytes) - bytes;
+}
+
+/* Each string column has 1 MB. A chunk counts again if two batches share it. */
+static void only_needed_chunks(UNUSED void **state)
+{
+    static const struct {
+        const char *sql, *answer;
+        uint64_t    bytes_least, bytes_most;
+    } cases[] = {
+        {"select count(*) from wide", "6000", 0, 0},
+        {"select length(a) from wide where n < 0 union all select 0", "0", 0, 0},
+        {"select sum(n) from wide", "18003000", 6000, 50000},
+        {"select sum(length(a)) from wide", "960000", 900000, 1500000},
+        {"select length(a) from wide where n = 3000", "160", 1, 200000},
+        {"select length(a) from wide where m = 1912 * 2", "160", 1, 250000},
+        {"select length(max(a || b)) from (select * from wide order by n limit 3) s", "320", 1,
+         400000},
+    };
+    struct world w;
+
+    make_wide(&w);
+    transpose(&w);
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++)
+        assert_in_range(bytes_loaded_by(&w, cases[i].sql, cases[i].answer), cases[i].bytes_least,
+                        cases[i].bytes_most);
+    close_world(&w);
+}
+
+static uint64_t column_rows_of_sum(struct world *w)
+{
+    uint64_t before = column_rows(w);
+
+    must(w->reader, "select sum(n) from wide");
+    return column_rows(w) - before;
+}
+
+static void compact_main(UNUSED struct env *env, void *engine)
+{
+    static const char bounds[] = {LSM_SPACE_DATA, LSM_SPACE_END};
+
+    assert_st_ok(lsm_compact_span(
+        lsm_of(engine), (struct lsm_span){slice_make(bounds, 1), slice_make(bounds + 1, 1)},
+        HLC_TS_MAX));
+}
+
+static void scans_bring_groups(UNUSED void **state)
+{
+    struct world w;
+    uint64_t     kept;
+
+    make_wide(&w);
+    for (size_t i = 0; i < 2; i++) {
+        must(w.reader, "analyze wide; select count(w::text) from wide w");
+        lab_pass(w.lab, 5 * SECOND_US);
+    }
+    assert_int_equal(column_rows_of_sum(&w), 0);
+    for (size_t i = 0; i < 2; i++) {
+        lab_pass(w.lab, 5 * SECOND_US);
+        (void)column_rows_of_sum(&w);
+    }
+    assert_in_range(column_rows_of_sum(&w), 5500, 6000); /* the first batches report nothing */
+    transpose(&w);
+    must(w.writer, "update wide set n = 0 where k % 3 = 0");
+    lab_run(w.lab, 1, compact_main, node_engine(lab_node(w.lab, 1)));
+    kept = column_rows_of_sum(&w);
+    assert_in_range(kept, 5000, 6000);
+    transpose(&w);
+    assert_in_range(column_rows_of_sum(&w), kept, kept + 10);
+    close_world(&w);
+}
+
+static void many_columns(UNUSED void **state)
+{
+    struct world w;
+
+    open_world(&w, 1);
+    must(w.writer,
+         "do $$ begin execute (select 'create table wide as select i n, ' || string_agg("
+         "format('nullif(i %% %s, 1) c%1$s', c), ', ') || ' from generate_series(1, 700) i'"
+         " from generate_series(1, 900) c); end $$");
+    transpose(&w);
+    assert_true(column_rows_of_sum(&w) > 600);
+    compare(&w, "select sum(c3) || ' ' || sum(c899) from wide where c500 > 7");
+    close_world(&w);
+}
+
 /* Tables of a few rows share a block, and so their dictionaries and bounds. */
 static void tables_share_blocks(UNUSED void **state)
 {
@@ -362,6 +481,10 @@ int main(void)
           "row",
           order_of_conditions),
         T("an open cursor keeps its rows through writes and compactions", open_cursor),
+        T("a scan of wide rows loads only the chunks that it needs", only_needed_chunks),
+        T("only scans that would gain cause row groups, and compactions keep them",
+          scans_bring_groups),
+        T("a table of 900 columns is read by columns", many_columns),
         T("scanned rows are converted to column blocks automatically", scans_bring_columns),
     };
 

@@ -145,7 +145,7 @@ static status take_sample(struct sample *s, struct txn_cursor *cursor, struct ar
     status           st;
 
     table_row_init(s->layout, s->a, &g.row);
-    while (st_ok(st = txn_cursor_next_block_slice(cursor, false, &found))) {
+    while (st_ok(st = txn_cursor_next_block_slice(cursor, NULL, false, &found))) {
         TRY_RETURN(sample_found(&g, &found));
         if (s->seen - yielded_at < ROWS_PER_YIELD)
             continue;

@@ -30,6 +30,9 @@ void window_expect_limit(struct op *op, struct row_limit limit);
 void scan_expect_offset(struct op *op, uint64_t skipped, uint64_t rows);
 void inherit_expect_offset(struct op *op, uint64_t skipped, uint64_t rows);
 
+/* sort.c: names the operator whose outputs a top-N sort reads, if that is not its direct input. */
+void sort_set_source(struct op *op, struct op *source);
+
 /* sort.c: whether a row of the batch equals `last` in these keys. */
 bool MAY_YIELD row_has_keys_of(struct op *op, const struct plan_key *keys, size_t key_count,
                                const struct kept_row *last, const struct batch *b, size_t row);

@@ -6,11 +6,14 @@
 
 #include "sql/eval/vector/kernels.h"
 #include "sql/eval/vector/loops.h"
+#include "sql/exec/join/join_filter.h"
 #include "sql/exec/limit.h"
 #include "sql/exec/op_vectors.h"
 #include "sql/exec/parallel/parallel.h"
+#include "sql/exec/scan/block_filter.h"
 #include "sql/exec/sort_runs.h"
 #include "sql/knobs.h"
+#include "sql/types/ops.h"
 
 enum { TOP_SLACK = 64 }; /* extra rows that a small top-N buffers before sorting again */
 
@@ -23,6 +26,8 @@ struct sort_op {
     size_t              top; /* N of a top-N sort; 0: all rows */
     bool                sorted;
     bool                has_bound; /* rows[top - 1] is the last of the top so far */
+    struct op          *source;    /* of the input's rows; NULL: the input itself */
+    struct top_bound   *pushed;    /* that bound, in a scan; NULL: none was pushed down */
     struct sort_runs   *runs;      /* spilled runs, or those of parallel workers; or NULL */
     /* An incremental sort. */
     const struct batch *input; /* the batch in which the next chunk begins; NULL: none does */
@@ -49,13 +54,21 @@ static status sort_open(struct op *op)
     return STATUS_OK;
 }
 
+static void forget_bound(struct sort_op *o)
+{
+    o->has_bound = false;
+    if (o->pushed != NULL)
+        o->pushed->is_set = false;
+}
+
 static void forget_rows(struct sort_op *o)
 {
     sort_runs_free(o->runs);
     o->runs = NULL;
     o->rows = NULL;
     o->count = o->capacity = o->at = 0;
-    o->sorted = o->has_bound = false;
+    o->sorted = false;
+    forget_bound(o);
 }
 
 static status sort_rewind(struct op *op)
@@ -73,6 +86,11 @@ void sort_set_top(struct op *op, size_t rows)
     ((struct sort_op *)op)->top = rows;
 }
 
+void sort_set_source(struct op *op, struct op *source)
+{
+    ((struct sort_op *)op)->source = source;
+}
+
 size_t sort_top(const struct op *op)
 {
     return ((const struct sort_op *)op)->top;
@@ -81,6 +99,42 @@ size_t sort_top(const struct op *op)
 static status sort_rows(struct sort_op *o)
 {
     return rows_sort(&o->op, o->op.node->sort.keys, o->op.node->sort.key_count, o->rows, o->count);
+}
+
+/* Whether it cannot be noticed that a scan has dropped a row before its filter and outputs. */
+static bool may_drop_rows(const struct op *scan)
+{
+    const struct plan_node *n = scan->node;
+    unsigned                noticed = EFFECT_FAILS | EFFECT_ROUTINE | EFFECT_SUBQUERY;
+
+    if (n->kind != PLAN_SCAN || scan->has_effects || expr_effects(n->filter, noticed) != 0)
+        return false;
+    for (size_t i = 0; i < n->output_count; i++) {
+        if (expr_effects(n->outputs[i], noticed) != 0)
+            return false;
+    }
+    return true;
+}
+
+/* Lets a scan skip the blocks and rows that sort after the bound, without loading their columns. */
+static void push_bound(struct sort_op *o)
+{
+    struct op             *scan = o->source != NULL ? o->source : o->op.left;
+    const struct plan_key *k = &o->op.node->sort.keys[0];
+    const struct kept_row *bound = &o->rows[o->top - 1];
+    int                    column;
+
+    if (k->type->datum_kind != DATUM_INT || k->type->compare != integer_compare ||
+        bound->nulls[k->position] || (o->pushed == NULL && !may_drop_rows(scan)) ||
+        (column = join_key_column(scan->node->outputs[k->position])) < 0 ||
+        type_base_oid(scan->node->raw_types[column]) != type_base_oid(k->type->oid))
+        return;
+    o->pushed = scan_top_bound(scan);
+    *o->pushed = (struct top_bound){.is_set = true,
+                                    .is_descending = k->descending,
+                                    .nulls_first = k->nulls_first,
+                                    .column = (size_t)column,
+                                    .value = bound->values[k->position].i};
 }
 
 /* For a top-N sort: sort the buffered rows and keep only the first N. They move to a new arena and
@@ -101,6 +155,8 @@ static status cut_top(struct sort_op *o)
     o->op.arena = a;
     o->rows = rows;
     o->has_bound = o->op.node->sort.presorted == 0;
+    if (o->has_bound && o->op.node->sort.key_count > 0)
+        push_bound(o);
     return STATUS_OK;
 }
 
@@ -132,7 +188,7 @@ static status spill_run(struct sort_op *o)
     TRY_RETURN(sort_rows(o));
     TRY_RETURN(sort_runs_add(o->runs, o->rows, o->count));
     arena_reset(o->op.arena);
-    o->has_bound = false;
+    forget_bound(o);
     o->rows = NULL;
     o->count = o->capacity = 0;
     return STATUS_OK;

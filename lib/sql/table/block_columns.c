@@ -88,12 +88,14 @@ static const struct stored_column *field_of(const struct column_block *b, int nu
     return NULL;
 }
 
-static bool take_field(const struct stored_column *f, struct block_column *c)
+static bool take_field(const struct column_block *b, const struct stored_column *f,
+                       struct block_column *c)
 {
     enum datum_kind kind = c->type->datum_kind;
 
     c->origin = ORIGIN_FIELD;
     c->field = f;
+    c->block = b;
     c->may_be_null = f->presence != 0;
     c->has_bounds = kind == DATUM_INT || (f->encoding == COLUMN_DECIMALS && is_numeric(c->type));
     c->has_numbers = c->has_bounds || kind == DATUM_FLOAT || kind == DATUM_BOOL;
@@ -372,7 +374,7 @@ static bool find_column(const struct column_request *r, const struct column_bloc
     if (is_added && !l->missing_null[at])
         return false;
     if (field != NULL)
-        return take_field(field, c);
+        return take_field(b, field, c);
     if (!is_in_key)
         take_constant((datum){0}, true, c);
     else if (part == SIZE_MAX || !take_key_integer(r, b, part, c))
@@ -388,20 +390,23 @@ static bool find_writer(const struct column_block *b, struct block_column *c)
 
     c->type = type_by_oid(XID_TYPE);
     if (field != NULL)
-        return field->presence == 0 && take_field(field, c);
+        return field->presence == 0 && take_field(b, field, c);
     take_constant((datum){.i = XID_FROZEN}, false, c);
     return true;
 }
 
-bool block_columns_find(const struct column_request *r, const struct column_block *b,
-                        struct block_column *out)
+bool block_columns_match(const struct column_request *r, const struct column_block *b)
 {
     int last_wanted = 0;
 
     for (size_t i = 0; i < r->count; i++)
         last_wanted = MAX(last_wanted, r->columns[i]);
-    if (!fields_fit(r->layout, b, last_wanted))
-        return false;
+    return fields_fit(r->layout, b, last_wanted);
+}
+
+bool block_columns_find(const struct column_request *r, const struct column_block *b,
+                        struct block_column *out)
+{
     for (size_t i = 0; i < r->count; i++) {
         out[i] = (struct block_column){.number = r->columns[i], .origin = ORIGIN_KEY};
         if (r->columns[i] == TABLE_OID_COLUMN)
@@ -412,6 +417,21 @@ bool block_columns_find(const struct column_request *r, const struct column_bloc
             return false;
     }
     return true;
+}
+
+void block_columns_attach(const struct column_request *r, const struct chosen_chunks *chunks,
+                          struct block_column *columns)
+{
+    for (struct block_column *c = columns; c < columns + r->count; c++) {
+        const struct column_block *chunk = c->origin == ORIGIN_FIELD && is_row_group(c->block)
+                                               ? chunks->of_field[c->field - c->block->fields]
+                                               : NULL;
+
+        if (chunk != NULL) {
+            c->block = chunk;
+            c->field = chunk->fields;
+        }
+    }
 }
 
 /* ---- datums ---- */
@@ -540,7 +560,7 @@ status block_datums(const struct column_request *r, const struct column_block *b
     if (rows.count == 0)
         return STATUS_OK;
     if (c->origin == ORIGIN_FIELD)
-        return field_datums(b, c, rows, a, out, nulls);
+        return field_datums(c->block, c, rows, a, out, nulls);
     if (c->origin == ORIGIN_KEY_INTEGER)
         return key_integer_datums(r, b, c, rows, a, out, nulls);
     if (c->origin == ORIGIN_KEY)

@@ -50,19 +50,29 @@ struct block_column {
     uint8_t            scale;
     int64_t            low, high;
     union {
-        datum                       constant;
-        const struct stored_column *field;
-        struct key_integer          key;
+        datum constant;
+        struct {
+            const struct stored_column *field;
+            const struct column_block *block; /* that has `field`; a row group has no data for it */
+        };
+        struct key_integer key;
     };
 };
 
 /* Whether the entries of the index can be read column by column at all. */
 bool block_columns_serve(const struct column_request *r);
 
-/* Fill in one block_column for each requested column. False if the block does not match the
- * table. */
+/* Whether the block's field boundaries match the table, as far as the request needs them. */
+bool block_columns_match(const struct column_request *r, const struct column_block *b);
+
+/* Fill in one block_column for each requested column, from a block that matches. False if one of
+ * them cannot be read directly. */
 bool block_columns_find(const struct column_request *r, const struct column_block *b,
                         struct block_column *out) MUST_CHECK;
+
+/* Redirect the fields that were found in a row group to their chunks, if these are loaded. */
+void block_columns_attach(const struct column_request *r, const struct chosen_chunks *chunks,
+                          struct block_column *columns);
 
 /* Selected rows of a block, and their destinations: for each slot, row positions[slot] goes to
  * out[slot]. */
@@ -82,7 +92,7 @@ status block_datums(const struct column_request *r, const struct column_block *b
                     const struct block_column *c, struct row_places rows, struct arena *a,
                     datum *out, bool *nulls) MUST_CHECK;
 
-/* The whole key and the value of one entry, in `a`. */
+/* The whole key and the value of one entry, in `a`. Not of a row group. */
 void block_entry(const struct column_block *b, size_t pos, struct arena *a, slice *key,
                  slice *value);
 

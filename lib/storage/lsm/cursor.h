@@ -13,20 +13,31 @@
 
 struct cached;
 struct lsm_cursor;
+struct lsm_table;
+
+/* Why an entry is in no block slice. All zeros: a rewrite might put it into one. */
+struct no_slice {
+    bool              has_columns, is_grouped; /* as in the footer of its SSTable */
+    /* Set if it is in a row group that is not open. Borrowed until the cursor moves. */
+    struct lsm_table *table;
+    struct cached    *group;
+};
 
 /* Requests a block slice that starts at a cursor's entry. A cursor that merges others lowers `end`
  * to the next relevant key of its other children, and forwards the request. */
 struct block_slice_request {
-    slice              end; /* exclusive upper bound of the keys; not empty */
-    hlc_ts             ts_min, ts_max;
-    size_t             count_max;
-    bool               only_peeks; /* the cursor stays at the first row */
+    slice  end; /* exclusive upper bound of the keys; not empty */
+    hlc_ts ts_min, ts_max;
+    size_t count_max;
+    bool   only_peeks; /* the cursor stays at the first row */
+    bool   only_skips; /* the caller needs only keys, so any row group will do */
+    const struct column_block *open_group;
     /* Results, initially zero. */
-    struct block_slice block_slice;
-    struct cached     *pinned;    /* the slice's block, until the cursor moves */
-    hlc_ts             least_ts;  /* no row of the slice is older */
-    size_t             shadowed;  /* older versions of its rows that were skipped */
-    bool               must_stay; /* a writer of column blocks has left this entry in a row block */
+    struct block_slice         block_slice;
+    struct cached             *pinned;   /* the slice's block, until the cursor moves */
+    hlc_ts                     least_ts; /* no row of the slice is older */
+    size_t                     shadowed; /* older versions of its rows that were skipped */
+    struct no_slice            why;
 };
 
 static inline void block_slice_request_end_at(struct block_slice_request *r, slice key)

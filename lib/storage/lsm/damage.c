@@ -13,7 +13,7 @@ enum {
 };
 
 struct damaged_table {
-    struct clear_set *lost;    /* NULL if only filters are damaged */
+    struct clear_set *lost;    /* NULL if only filters or column chunks are damaged */
     uint64_t         *offsets; /* of the blocks that a compaction must skip */
     size_t            count, capacity;
     uint64_t          verified_us;
@@ -102,8 +102,9 @@ static void lose_block(struct verification *v, const struct table_block *b)
     struct damaged_table *d = v->found;
     struct lsm_clear      keys = {.start = buf_slice(&v->start), .end = buf_slice(&v->end)};
 
-    if (b->handle.offset == v->fault_offset && b->kind == TABLE_BLOCK_FILTER)
-        return; /* a rewrite builds new filters */
+    if (b->handle.offset == v->fault_offset &&
+        (b->kind == TABLE_BLOCK_FILTER || b->kind == TABLE_BLOCK_COLUMN))
+        return; /* a rewrite builds new ones */
     if (b->handle.offset != v->fault_offset || !can_skip(v, b) ||
         slice_cmp(keys.start, keys.end) >= 0) {
         d->is_unusable = true;

@@ -68,6 +68,7 @@ struct table_options table_file_options(const struct table_file *f)
                                           : 0,
                                   .column_rows_least = lsm_column_rows_least(f->lsm),
                                   .bars_field_zero = f->lsm->base.columns.bars_field_zero,
+                                  .has_groups = f->lsm->base.columns.allows_groups,
                                   .created_us = env_wall_us(f->lsm->base.env),
                                   .compression = COMPRESSION_LZ4,
                                   .cipher = f->cipher,

@@ -398,7 +398,7 @@ static status look_in_table(struct lookup *k, struct version_table *vt)
     TRY_RETURN(lsm_table_of(k->lsm, vt, &t));
     TRY_RETURN(lsm_table_get(t, k->key, k->hash, k->ts, &v));
     if (v.found && counts(k, &v.entry))
-        lsm_table_value_load(&v, &k->copy);
+        TRY_RETURN(lsm_table_value_load(&v, &k->copy));
     if (v.found)
         consider(k, &v.entry, v.pinned);
     if (vt->meta.clears > 0 && !k->is_over) {

@@ -28,7 +28,7 @@
  * if `rows` is 0. */
 struct row_scan_span {
     struct buf start, end;
-    uint64_t   rows;
+    uint64_t   rows, wide_rows; /* the latter are those that row groups would serve */
 };
 
 enum { ROW_SCANS_MAX = 8 };
@@ -343,9 +343,9 @@ void lsm_review_soon(struct lsm *l);
 /* Reports that a scan at the current time returned `shown` entries of the span and skipped
  * `passed`. */
 void lsm_note_scan(struct lsm *l, struct lsm_span s, uint64_t shown, uint64_t passed);
-/* Reports that a scan that requested block slices got `loose` of its `shown` entries as single
- * rows. */
-void lsm_note_single_rows(struct lsm *l, struct lsm_span s, uint64_t shown, uint64_t row_scans);
+/* Reports that a scan that requested block slices got single rows that a rewrite might put into
+ * column blocks, or `wide_rows` of them into row groups. */
+void lsm_note_single_rows(struct lsm *l, struct lsm_span s, uint64_t rows, uint64_t wide_rows);
 void lsm_forget_row_scans(struct lsm *l);
 void MAY_YIELD lsm_seed(struct engine *e);
 
@@ -356,8 +356,10 @@ status MAY_YIELD lsm_reclaim(struct engine *e, slice start, slice end) MUST_CHEC
 /* Compacts the span's sources that have entries at or below `ts` into its deepest level, like
  * RocksDB's CompactRange(). */
 status MAY_YIELD lsm_compact_span(struct lsm *l, struct lsm_span s, hlc_ts ts) MUST_CHECK;
-/* Rewrites the span's tables below level 0 that were written without column blocks. */
-status MAY_YIELD lsm_convert_to_columns(struct lsm *l, struct lsm_span s) MUST_CHECK;
+/* Rewrites the span's tables below level 0 that were written without column blocks, and with
+ * `makes_groups` also those that have wide rows outside row groups. */
+status MAY_YIELD lsm_convert_to_columns(struct lsm *l, struct lsm_span s, bool makes_groups)
+    MUST_CHECK;
 
 /* rekey.c */
 /* At startup, resumes replacing the files that have an old key. */

@@ -5,6 +5,7 @@
 #include "storage/knobs.h"
 #include "storage/lsm/lsm_internal.h"
 #include "storage/lsm/merge_cursor.h"
+#include "storage/lsm/open_group.h"
 
 struct lsm_iter {
     struct engine_iter         base;
@@ -25,18 +26,26 @@ struct lsm_iter {
     struct buf                 jump;         /* where a gap ends, as an internal key */
     uint64_t                   moves, shown; /* cursor moves, and entries returned */
     uint64_t single_rows; /* returned singly although a block slice was requested */
-    uint64_t slice_rows;  /* returned in block slices */
-    unsigned rounds;      /* since the last yield */
+    uint64_t wide_rows;   /* likewise, but row groups would serve them; weighted by their size */
+    struct open_group *group;      /* the last one that a slice was requested from */
+    uint64_t           slice_rows; /* returned in block slices */
+    unsigned           rounds;     /* since the last yield */
 };
 
 enum {
     YIELD_EVERY = 4096,
+    WIDE_ROW_UNIT = 256, /* bytes of a value that cost a scan as much as a narrow row */
     PRESENT_US = 1000 * 1000,
 };
 
 static struct lsm_iter *iter_of(struct engine_iter *it)
 {
     return CONTAINER_OF(it, struct lsm_iter, base);
+}
+
+static struct lsm_metrics *metrics_of(const struct lsm_iter *it)
+{
+    return &(it->lsm->base.parent != NULL ? lsm_of(it->lsm->base.parent) : it->lsm)->metrics;
 }
 
 static void make_bounds(struct lsm_iter *it)
@@ -91,20 +100,20 @@ static bool reads_present(const struct lsm_iter *it)
 void lsm_iter_close(struct engine_iter *base)
 {
     struct lsm_iter *it = iter_of(base);
-    struct engine   *parent = it->lsm->base.parent;
 
     metric_add(&it->lsm->base.history.entries_passed, it->moves - MIN(it->moves, it->shown));
     if (it->moves > it->shown && reads_present(it))
         lsm_note_scan(it->lsm, (struct lsm_span){it->start, it->end}, it->shown,
                       it->moves - it->shown);
     if (it->slice_rows > 0)
-        metric_add(&lsm_of(parent != NULL ? parent : &it->lsm->base)->metrics.column_rows,
-                   it->slice_rows);
+        metric_add(&metrics_of(it)->column_rows, it->slice_rows);
     /* A job's scan, such as an automatic ANALYZE, does not show how clients read the table. */
-    if (it->single_rows > 0 && reads_present(it) &&
+    if (it->single_rows + it->wide_rows > 0 &&
+        KNOB_REACHED(it->shown + it->wide_rows, COLUMN_SCAN_ROWS_MIN) && reads_present(it) &&
         env_request(it->lsm->base.env).priority != REQUEST_LOW)
-        lsm_note_single_rows(it->lsm, (struct lsm_span){it->start, it->end}, it->shown,
-                             it->single_rows);
+        lsm_note_single_rows(it->lsm, (struct lsm_span){it->start, it->end},
+                             it->single_rows + it->wide_rows, it->wide_rows);
+    open_group_release(it->group);
     gap_reader_close(&it->gaps);
     buf_deinit(&it->jump);
     if (it->at != NULL)
@@ -122,14 +131,23 @@ static void unpin(void *block)
     cache_release(block);
 }
 
+static bool is_pinned(const struct engine_pins *pins, const void *block)
+{
+    return pins->count > 0 && pins->blocks[pins->count - 1].block == block;
+}
+
+static void add_pin(struct engine_pins *pins, void *block, void (*release)(void *block))
+{
+    pins->blocks[pins->count].block = block;
+    pins->blocks[pins->count++].release = release;
+}
+
 static bool pin(struct engine_pins *pins, struct cached *block)
 {
-    if (block != NULL && pins->count > 0 && pins->blocks[pins->count - 1] == block)
-        return true;
-    if (block == NULL || pins->count == ARRAY_LEN(pins->blocks))
+    if (block == NULL || (!is_pinned(pins, block) && pins->count == ARRAY_LEN(pins->blocks)))
         return false;
-    pins->release = unpin;
-    pins->blocks[pins->count++] = cache_pin(block);
+    if (!is_pinned(pins, block))
+        add_pin(pins, cache_pin(block), unpin);
     return true;
 }
 
@@ -208,7 +226,10 @@ static status begin_move(struct lsm_iter *it)
     if (one_per_key(it))
         examine_sources(it);
     wanted = read_bounds_of(it);
-    return lsm_state_cursor(it->lsm, &it->state, &wanted, &it->at);
+    TRY_RETURN(lsm_state_cursor(it->lsm, &it->state, &wanted, &it->at));
+    if (it->options.defers_values)
+        merge_cursor_defer_values(it->at);
+    return STATUS_OK;
 }
 
 /* ---- moving the cursor ---- */
@@ -457,6 +478,50 @@ static status MAY_YIELD avoid_buried(struct lsm_iter *it, struct block_slice_req
     return STATUS_OK;
 }
 
+/* Opens a row group when the cursor reaches it. */
+static status take_slice(struct lsm_iter *it, struct chunk_chooser *chooser,
+                         struct block_slice_request *r)
+{
+    r->open_group = it->group != NULL && it->group->gives_slices ? it->group->header : NULL;
+    lsm_cursor_take(it->at, r);
+    if (r->why.group == NULL || chooser == NULL ||
+        (it->group != NULL && it->group->header == block_columns(r->why.group->block)))
+        return STATUS_OK;
+    open_group_release(it->group);
+    it->group = NULL;
+    TRY_RETURN(open_group_new(r->why.table, r->why.group, chooser, &it->group));
+    metric_add(&metrics_of(it)->chunk_bytes, it->group->chunks.size);
+    r->why = (struct no_slice){0};
+    return take_slice(it, chooser, r);
+}
+
+static void keep_slice(struct lsm_iter *it, const struct block_slice_request *r,
+                       struct engine_pins *pins, struct block_slice *out)
+{
+    *out = r->block_slice;
+    if (is_row_group(out->block)) {
+        out->chunks = &it->group->chunks;
+        if (!is_pinned(pins, it->group))
+            add_pin(pins, open_group_ref(it->group), open_group_release);
+    } else {
+        (void)pin(pins, r->pinned);
+    }
+    it->slice_rows += block_slice_count(out);
+    it->moves += block_slice_count(out) - 1 + r->shadowed;
+    it->shown += block_slice_count(out) - 1;
+}
+
+static void note_single_row(struct lsm_iter *it, const struct chunk_chooser *c, struct no_slice why)
+{
+    size_t size = it->at->entry.value.size;
+
+    if (c != NULL && c->is_selective && !why.is_grouped &&
+        (c->has_many_columns || size > KNOB(WIDE_ROW_SIZE)))
+        it->wide_rows += MAX(size / WIDE_ROW_UNIT, (size_t)1);
+    else
+        it->single_rows += !why.has_columns;
+}
+
 status lsm_iter_take(struct engine_iter *base, const struct block_slice_limits *limits,
                      struct engine_pins *pins, struct block_slice *out)
 {
@@ -471,19 +536,16 @@ status lsm_iter_take(struct engine_iter *base, const struct block_slice_limits *
         block_slice_request_end_at(&r, with_space(it, &it->jump, limits->end));
     if (it->buried_ts[merge_cursor_level(it->at)] > 0)
         TRY_RETURN(avoid_buried(it, &r));
+    base->valid = false;
     if (pins->count < ARRAY_LEN(pins->blocks))
-        lsm_cursor_take(it->at, &r);
-    if (r.pinned != NULL && pin(pins, r.pinned)) {
-        *out = r.block_slice;
-        it->slice_rows += block_slice_count(out);
-        it->moves += block_slice_count(out) - 1 + r.shadowed;
-        it->shown += block_slice_count(out) - 1;
+        TRY_RETURN(take_slice(it, limits->chooser, &r));
+    if (r.pinned != NULL) {
+        keep_slice(it, &r, pins, out);
     } else {
-        it->single_rows += !r.must_stay;
-        base->valid = false;
         TRY_RETURN(lsm_cursor_load(it->at));
-        base->valid = true;
+        note_single_row(it, limits->chooser, r.why);
     }
+    base->valid = true;
     base->key = slice_from(it->at->entry.key, 1);
     base->ts = it->at->entry.ts;
     base->value = it->at->entry.value;

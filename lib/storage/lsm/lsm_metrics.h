@@ -26,6 +26,8 @@
     X(COUNTER, filter_negatives, "linera_storage_filter_negatives_total",                          \
       "Table reads that a Bloom filter avoided.")                                                  \
     X(COUNTER, column_rows, "linera_storage_column_rows_total", "Rows read from column blocks.")   \
+    X(COUNTER, chunk_bytes, "linera_storage_column_chunk_bytes_total",                             \
+      "Uncompressed bytes of the column chunks that scans of wide rows have used.")                \
     X(COUNTER, scrubbed_bytes, "linera_storage_scrubbed_bytes_total",                              \
       "Bytes of tables read to look for damage.")                                                  \
     X(COUNTER, scrub_rounds, "linera_storage_scrub_rounds_total", "Completed scrubber passes.")    \

@@ -236,8 +236,9 @@ static void take_shadowing(const struct merge_cursor *m, size_t count,
 
     newest.only_peeks = true;
     lsm_cursor_take(cursor_at(m, 0), &newest);
-    r->must_stay = newest.must_stay;
+    r->why = newest.why;
     older = (struct block_slice_request){.end = r->end,
+                                         .only_skips = true,
                                          .ts_max = MAX(newest.least_ts, (hlc_ts)1) - 1,
                                          .count_max = block_slice_count(&newest.block_slice)};
     for (size_t i = 1; i < count && older.count_max > 1; i++) {

@@ -137,7 +137,7 @@ static bool is_portable(const struct block *b)
     const struct page *p = block_page(b);
 
     if (b->has_columns)
-        return block_columns(b)->times.least != 0 &&
+        return !b->is_group && block_columns(b)->times.least != 0 &&
                (hlc_ts)block_columns(b)->times.greatest != HLC_TS_MAX;
     for (unsigned i = 0; i < p->count; i++) {
         if ((page_info(p, i) & (PAGE_OUT_OF_LINE | PAGE_CLEARED)) != 0 || block_ts(b, i) == 0 ||

@@ -412,7 +412,7 @@ status engine_runs_get(struct engine_runs *r, slice key, uint64_t revision, bool
     TRY_RETURN(look(r, l, revision));
     *found = r->pinned.found;
     if (*found) {
-        lsm_table_value_load(&r->pinned, &r->value);
+        TRY_RETURN(lsm_table_value_load(&r->pinned, &r->value));
         *out = entry_of(&r->pinned.entry);
         out->key = key;
     }

@@ -288,6 +288,27 @@ static void foreign_values(UNUSED void **state)
     assert_int_equal(outcome_of(number, SLICE_LIT("\x81\x80\0\1\5"), &seam), COLUMNS_MIXED);
 }
 
+/* The digit of such a string looks like a step to a later field. */
+static void digits_in_wide_rows(UNUSED void **state)
+{
+    enum { FIELDS = 120, ROWS = 40 };
+    struct column_builder *b = column_builder_new(32 << 10);
+    SCOPED(buf) struct buf out = {0}, value = {0};
+
+    for (size_t row = 0; row < ROWS; row++) {
+        const char key[] = {LSM_SPACE_DATA, (char)row};
+
+        buf_set(&value, slice_make((char[]){FIELDS, 1, 1, (char)('0' + row % 10)}, 4));
+        for (size_t i = 1; i < FIELDS; i++)
+            buf_append(&value, (char[]){1, (char)((row + i) % 2 * 2)}, 2);
+        column_builder_add(
+            b, &(struct lsm_entry){slice_make(key, sizeof key), 1, LSM_VALUE, buf_slice(&value)});
+    }
+    assert_int_equal(column_builder_write(b, 0, ROWS, &out), COLUMNS_WRITTEN);
+    assert_int_equal(((struct column_block *)(void *)out.data)->field_count, FIELDS);
+    column_builder_free(b);
+}
+
 static void false_bounds(UNUSED void **state)
 {
     struct table         t;
@@ -312,6 +333,8 @@ int main(void)
         T("vector instructions unpack and select as plain loops do", loops),
         T("values of no common form stay in rows, and the seam of two tables is found",
           foreign_values),
+        T("a string's characters are not taken for steps in a row of many columns",
+          digits_in_wide_rows),
         T("a block with a number outside its bounds is refused", false_bounds),
     };
 

@@ -15,9 +15,10 @@ static const struct engine_options options = {.path = "store", .log_segment_size
 struct trial {
     struct sim_node   *node;
     struct engine     *e;
-    bool               has_parts;
+    bool               has_parts, has_groups;
     struct table_block blocks[BLOCKS_MAX];  /* without their keys */
     size_t             block_count, victim; /* victim == block_count: the footer */
+    size_t             damaged_columns;
     bool               is_cleared[ROWS];
     uint64_t           delay_us;   /* of the racing compaction */
     bool               has_failed; /* that compaction */
@@ -34,13 +35,14 @@ static slice key_of(unsigned row)
 /* Ingests the versions from `newest` down to `oldest` of every row, as one table. */
 static void load(struct trial *t, hlc_ts newest, hlc_ts oldest)
 {
-    static const char      value[LARGE_SIZE];
+    static char            value[LARGE_SIZE] = {2, 1, 7, 1}; /* a row: a number and a string */
     struct engine_builder *b;
 
     assert_st_ok(engine_builder_open(t->e, &(struct engine_builder_options){0}, &b));
     for (unsigned row = 0; row < ROWS; row++) {
         size_t size = row % LARGE_EVERY == 1 ? LARGE_SIZE : VALUE_SIZE;
 
+        put_varint(value + 4, size - 4 - (size > 16384 ? 3 : 2));
         for (hlc_ts ts = newest; ts >= oldest; ts--)
             assert_st_ok(engine_builder_put(b, key_of(row), ts, slice_make(value, size)));
     }
@@ -62,6 +64,16 @@ static struct version_table *upper_table(const struct trial *t)
     return lsm_of(t->e)->set.current->levels[LSM_LEVELS - 2].tables[0];
 }
 
+static void make_groups(struct lsm *l, struct version_table *vt)
+{
+    struct pick *p = picker_pick_in_place(&l->picker, l->set.current, vt, NULL, 0);
+
+    engine_allow_columns(&l->base);
+    engine_allow_row_groups(&l->base);
+    p->makes_groups = true;
+    assert_st_ok(lsm_compact(l, p));
+}
+
 /* Opens a new store without compactions. Returns the path of a table that lies above a table of
  * older versions. */
 static char *make_tables(struct env *env, struct trial *t)
@@ -75,6 +87,8 @@ static char *make_tables(struct env *env, struct trial *t)
         engine_separate_history(t->e);
     load(t, 1, 1);
     load(t, 3, 2);
+    if (t->has_groups)
+        make_groups(lsm_of(t->e), upper_table(t));
     vt = upper_table(t);
     t->block_count = 0;
     assert_st_ok(lsm_table_of(lsm_of(t->e), vt, &table));
@@ -112,6 +126,42 @@ static unsigned read_all(const struct trial *t)
         }
     }
     return failures;
+}
+
+static enum group_choice choose_all(UNUSED struct chunk_chooser       *c,
+                                    const struct column_block         *group,
+                                    UNUSED const struct chosen_chunks *probed,
+                                    struct field_list                 *wanted)
+{
+    for (uint16_t i = 0; i < group->field_count; i++) {
+        if (group->fields[i].encoding != COLUMN_UNCOPIED)
+            wanted->positions[wanted->count++] = i;
+    }
+    return GROUP_READ;
+}
+
+/* A scan gets all rows in spite of a damaged column chunk. */
+static void scan_columns(struct trial *t)
+{
+    struct chunk_chooser      chooser = {.choose = choose_all};
+    struct block_slice_limits limits = {.ts = 3, .count = ROWS, .chooser = &chooser};
+    struct engine_iter       *it;
+    size_t                    rows = 0;
+
+    assert_st_ok(engine_iter_open(t->e, &(struct engine_iter_options){.ts = 3}, &it));
+    assert_st_ok(engine_iter_first(it));
+    while (it->valid) {
+        struct engine_pins pins = {0};
+        struct block_slice s;
+
+        assert_st_ok(engine_iter_take(it, &limits, &pins, &s));
+        rows += MAX(block_slice_count(&s), (size_t)1);
+        engine_unpin(&pins);
+        assert_st_ok(engine_iter_next(it));
+    }
+    engine_iter_close(it);
+    assert_int_equal(rows, ROWS);
+    t->damaged_columns++;
 }
 
 /* Returns the number of rows that were lost. */
@@ -152,9 +202,13 @@ static void trial_main(struct env *env, void *trial)
     memset(t->is_cleared, 0, sizeof t->is_cleared);
     assert_st_ok(engine_open(env, &options, &t->e));
     (void)read_all(t);
+    if (t->victim < t->block_count && t->blocks[t->victim].kind == TABLE_BLOCK_COLUMN)
+        scan_columns(t);
     lost = clear_lost(env, t);
+    if (t->victim < t->block_count && t->blocks[t->victim].kind == TABLE_BLOCK_COLUMN)
+        assert_int_equal(lost, 0);
     if (t->victim < t->block_count && t->blocks[t->victim].kind <= TABLE_BLOCK_VALUE)
-        assert_in_range(lost, 1, ROWS / 2);
+        assert_in_range(lost, 1, t->has_groups ? ROWS : ROWS / 2);
     if (t->victim % 2 == 0) { /* a restart does not lose the progress */
         engine_close(t->e);
         assert_st_ok(engine_open(env, &options, &t->e));
@@ -173,14 +227,17 @@ static void trial_main(struct env *env, void *trial)
 static void every_block(void **state)
 {
     (void)state;
-    for (int has_parts = 0; has_parts <= 1; has_parts++) {
-        for (struct trial t = {.has_parts = has_parts}; t.victim <= t.block_count; t.victim++) {
+    for (int format = 0; format <= 2; format++) {
+        struct trial t = {.has_parts = format > 0, .has_groups = format > 1};
+
+        for (; t.victim <= t.block_count; t.victim++) {
             struct sim *sim = sim_new(test_seed(t.victim + 1), NULL);
 
             t.node = sim_add_node(sim, "a", sim_idle_main, NULL);
             sim_do(sim, t.node, trial_main, &t);
             sim_free(sim);
         }
+        assert_int_equal(t.damaged_columns > 0, t.has_groups);
     }
 }
 

@@ -57,15 +57,11 @@ static unsigned version_of(const struct trial *t, size_t table)
 {
     struct lsm                 *l = lsm_of(t->engine);
     const struct version_level *last = &l->set.current->levels[LSM_LEVELS - 1];
-    const struct table_footer  *f;
     struct lsm_table           *opened;
 
     assert_int_equal(last->count, TABLES);
     assert_st_ok(lsm_table_of(l, last->tables[table], &opened));
-    f = lsm_table_footer(opened);
-    if (f->has_parts)
-        return f->has_columns ? TABLE_VERSION_COLUMNS : TABLE_VERSION_PARTS;
-    return f->seal.key_id != 0 ? TABLE_VERSION_ENCRYPTED : TABLE_VERSION;
+    return table_footer_version(lsm_table_footer(opened));
 }
 
 static void check_rows(const struct trial *t)
@@ -92,6 +88,7 @@ static void check_rows(const struct trial *t)
 static void upgrade_main(struct env *env, void *arg)
 {
     static const char bounds[] = {LSM_SPACE_DATA, LSM_SPACE_END};
+    struct lsm_span   all = {slice_make(bounds, 1), slice_make(bounds + 1, 1)};
     struct trial     *t = arg;
 
     open_store(env, t);
@@ -110,11 +107,20 @@ static void upgrade_main(struct env *env, void *arg)
 
     engine_separate_history(t->engine);
     engine_allow_columns(t->engine);
-    assert_st_ok(lsm_convert_to_columns(
-        lsm_of(t->engine), (struct lsm_span){slice_make(bounds, 1), slice_make(bounds + 1, 1)}));
+    assert_st_ok(lsm_convert_to_columns(lsm_of(t->engine), all, false));
     for (size_t i = 0; i < TABLES; i++)
         assert_int_equal(version_of(t, i), TABLE_VERSION_COLUMNS);
     check_rows(t);
+
+    for (int is_allowed = 0; is_allowed < 2; is_allowed++) {
+        if (is_allowed)
+            engine_allow_row_groups(t->engine);
+        assert_st_ok(lsm_convert_to_columns(lsm_of(t->engine), all, true));
+        for (size_t i = 0; i < TABLES; i++)
+            assert_int_equal(version_of(t, i),
+                             is_allowed ? TABLE_VERSION_GROUPS : TABLE_VERSION_COLUMNS);
+        check_rows(t);
+    }
     engine_close(t->engine);
     t->is_done = true;
 }

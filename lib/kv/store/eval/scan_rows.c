@@ -1,5 +1,6 @@
 #include "kv/store/eval/scan_rows.h"
 
+#include "kv/knobs.h"
 #include "kv/util/borrowed_value.h"
 #include "range/keys.h"
 #include "storage/block_slice.h"
@@ -7,9 +8,11 @@
 /* ---- rows ---- */
 
 struct scan_state {
-    struct kv_scan *scan;
-    size_t          capacity, bytes;
-    size_t          block_rows; /* rows in block slices */
+    struct kv_scan             *scan;
+    size_t                      capacity, bytes;
+    size_t                      block_rows; /* rows in block slices */
+    size_t                      chunk_bytes;
+    const struct chosen_chunks *chunks; /* of the last slice */
 };
 
 /* The row's slices are in the scan's arena, or pinned. */
@@ -54,7 +57,8 @@ static status add_block_or_stored(struct scan_state *s, struct engine_iter *it,
     const struct kv_scan     *scan = s->scan;
     struct block_slice_limits limits = {.ts = read->ts,
                                         .end = u->count > 0 ? u->versions->row.key : SLICE_EMPTY,
-                                        .count = scan->block_rows_max - s->block_rows};
+                                        .count = scan->block_rows_max - s->block_rows,
+                                        .chooser = scan->chooser};
     struct block_slice        block_slice, *kept;
 
     TRY_RETURN(engine_iter_take(it, &limits, scan->pins, &block_slice));
@@ -66,6 +70,10 @@ static status add_block_or_stored(struct scan_state *s, struct engine_iter *it,
                     .key = slice_make(memcpy(kept + 1, it->key.data, it->key.size), it->key.size),
                     .block_slice = kept});
     s->block_rows += block_slice_count(&block_slice);
+    if (block_slice.chunks != NULL && block_slice.chunks != s->chunks) {
+        s->chunks = block_slice.chunks;
+        s->chunk_bytes += s->chunks->size;
+    }
     return STATUS_OK;
 }
 
@@ -73,8 +81,9 @@ static bool scan_is_full(const struct scan_state *s)
 {
     const struct kv_scan *scan = s->scan;
 
-    if (s->block_rows > 0 && (s->block_rows >= scan->block_rows_max ||
-                              scan->pins->count == ARRAY_LEN(scan->pins->blocks)))
+    if (s->block_rows > 0 &&
+        (s->block_rows >= scan->block_rows_max || KNOB_REACHED(s->chunk_bytes, SCAN_CHUNK_BYTES) ||
+         scan->pins->count == ARRAY_LEN(scan->pins->blocks)))
         return true;
     return scan->row_count >= scan->rows_max || s->bytes >= scan->bytes_max;
 }
@@ -166,6 +175,7 @@ status scan_source(const struct scan_source *from, const struct kv_read *read, s
     /* With an uncertainty interval, read the newest version up to its end, including tombstones
      * within it. */
     options.newer_than = read->ts;
+    options.defers_values = takes_block_slices(scan);
     options.mode = from->limit > read->ts ? ENGINE_ITER_TOMBSTONES : ENGINE_ITER_VISIBLE;
     TRY_RETURN(engine_iter_open(from->engine, &options, &it));
     st = scan_rows(it, read, scan, from->unwritten);

@@ -253,9 +253,10 @@ static status next_entry(void *cursor, slice *key, slice *value)
     return txn_cursor_next(cursor, key, value);
 }
 
-static status next_block_slice(void *cursor, bool keeps, struct txn_found *out)
+static status next_block_slice(void *cursor, struct chunk_chooser *chooser, bool keeps,
+                               struct txn_found *out)
 {
-    return txn_cursor_next_block_slice(cursor, keeps, out);
+    return txn_cursor_next_block_slice(cursor, chooser, keeps, out);
 }
 
 static status run_with(const struct dispatch *d, const struct task *p,

@@ -23,7 +23,7 @@ struct task {
     struct table_row            row;
     struct probe               *rows_of_entries; /* per batch row, if the index is not covering */
     struct block_slice          block_slice;     /* the unread part of the last one */
-    struct block_batch         *blocks;          /* NULL until the first */
+    struct block_batch         *blocks;          /* NULL if the scan reads none */
     struct buf                  output;
     uint64_t                    output_rows;
     struct buf                  last_key;
@@ -114,8 +114,6 @@ static status read_block_slice(struct task *p, struct op *op, struct batch *b)
     struct block_slice rest = p->block_slice, taken = rest;
     slice              key, value;
 
-    if (p->blocks == NULL)
-        TRY_RETURN(block_batch_new(op, request_of(p), b, &p->blocks));
     rest.to = (uint16_t)(rest.from + MIN(block_slice_count(&rest), rows_left(p)));
     if (!block_batch_add(p->blocks, &rest, op->x->eval.batch_rows, &b->rows)) {
         block_entry(rest.block, p->block_slice.from++, op->rows, &key, &value);
@@ -138,6 +136,8 @@ static status read_batch(struct task *p, struct op *op, bool copies, struct batc
     bool   keeps = false;
     size_t size = 0;
 
+    if (reads_blocks && p->blocks == NULL)
+        TRY_RETURN(block_batch_new(op, request, NULL, b, &p->blocks));
     while (b->rows < op->x->eval.batch_rows && rows_left(p) > 0 &&
            !KNOB_REACHED(size, DISTRIBUTED_OUTPUT_SIZE)) {
         struct txn_found e = {0};
@@ -150,7 +150,8 @@ static status read_batch(struct task *p, struct op *op, bool copies, struct batc
                 return sql_maybe_yield(&p->context);
             continue;
         }
-        st = reads_blocks ? p->entries.next_block_slice(p->entries.ctx, keeps, &e)
+        st = reads_blocks ? p->entries.next_block_slice(p->entries.ctx,
+                                                        block_batch_chooser(p->blocks), keeps, &e)
                           : p->entries.next(p->entries.ctx, &e.key, &e.value);
         if (!st_ok(st))
             return keeps && st == STATUS_NO_DATA ? STATUS_OK : st;

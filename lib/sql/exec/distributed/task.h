@@ -21,7 +21,8 @@ struct task_input {
     /* Returns the keys and values of the span, as txn_cursor_next() does. */
     status (*MAY_YIELD next)(void *ctx, slice *key, slice *value);
     /* The same for txn_cursor_next_block_slice(). A task uses only one of the two. */
-    status (*MAY_YIELD next_block_slice)(void *ctx, bool keeps, struct txn_found *out);
+    status (*MAY_YIELD next_block_slice)(void *ctx, struct chunk_chooser *chooser, bool keeps,
+                                         struct txn_found *out);
     void          *ctx;
     struct prober *prober; /* for rows outside the span */
 };

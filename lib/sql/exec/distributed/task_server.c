@@ -72,9 +72,10 @@ static status next_entry(void *leaf, slice *key, slice *value)
     return remote_leaf_next(leaf, key, value);
 }
 
-static status next_block_slice(void *leaf, bool keeps, struct txn_found *out)
+static status next_block_slice(void *leaf, struct chunk_chooser *chooser, bool keeps,
+                               struct txn_found *out)
 {
-    return remote_leaf_next_block_slice(leaf, keeps, out);
+    return remote_leaf_next_block_slice(leaf, chooser, keeps, out);
 }
 
 static status run_as_leaf(struct serving *v, struct remote_leaf *d, struct task_prober *k)

@@ -3,6 +3,7 @@
 #include "sql/exec/distributed/distribute.h"
 #include "sql/exec/join/hash_join.h"
 #include "sql/exec/join/join_filter.h"
+#include "sql/exec/limit.h"
 #include "sql/exec/op_vectors.h"
 #include "sql/exec/parallel/run_maker.h"
 #include "sql/exec/scan/scan_spans.h"
@@ -168,8 +169,10 @@ status instance_open(struct pipeline_instance *h, struct parallel_job *j,
     }
     if (p->top == PIPELINE_ENTRIES)
         TRY_RETURN(open_entries(h));
-    if (p->top == PIPELINE_FIRST)
+    if (p->top == PIPELINE_FIRST) {
         sort_set_top(h->x->root, p->kept);
+        sort_set_source(h->x->root, h->last);
+    }
     prepare_steps(h);
     return STATUS_OK;
 }

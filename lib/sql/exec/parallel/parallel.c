@@ -18,6 +18,8 @@ enum {
     REMOTE_MORSEL_COST_MIN = 16384,
     MORSELS_PER_THREAD_MIN = 8,
     MORSELS_MAX = 1024,
+    MORSELS_PER_THREAD_MAX = 32, /* if the partial results are small anyway */
+    SMALL_RESULT_ROWS = 16384,
     FORCED_MORSELS = 8,
     REPEATED_COST_MAX = 1000, /* of an inner side that is rebuilt for each morsel */
     ROWS_PER_GROUP_MIN = 8,   /* with fewer, merging costs what the split saves */
@@ -180,9 +182,19 @@ static status accept_remote_rows(const struct parallel *p, bool *is_accepted)
     return STATUS_OK;
 }
 
+static bool has_small_partials(const struct parallel *p)
+{
+    if (p->source.top == PIPELINE_FIRST)
+        return sort_top(p->source.top_op) <= SMALL_RESULT_ROWS;
+    return p->source.top == PIPELINE_PARTIALS && p->source.top_op->node->rows <= SMALL_RESULT_ROWS;
+}
+
+/* The cost overstates the work if wide rows are read from row groups. */
 static status cut_morsels(const struct parallel *p, double count_min, struct morsels *out)
 {
-    double                wanted = MAX(p->cost / MORSEL_COST, count_min);
+    double count_max =
+        has_small_partials(p) ? MORSELS_PER_THREAD_MAX * (p->helpers_max + 1.0) : MORSELS_MAX;
+    double                wanted = MAX(MIN(p->cost / MORSEL_COST, count_max), count_min);
     struct morsel_request r = {.scan = p->source.scan,
                                .count = p->is_forced ? FORCED_MORSELS
                                                      : (size_t)MIN(wanted, (double)MORSELS_MAX),

@@ -2,7 +2,7 @@
 
 #include "base/search.h"
 #include "sql/eval/vector/loops.h"
-#include "sql/exec/scan/block_filter.h"
+#include "sql/exec/scan/chunk_choice.h"
 #include "sql/exec/scan/scan_dictionary.h"
 #include "sql/types/number/numeric_small.h"
 
@@ -33,16 +33,18 @@ struct block_batch {
     struct column_request request;
     const struct batch   *singles;
     struct block_filter  *filter;
+    struct chunk_chooser *chooser;
     struct vector_batch   vectors;
     uint16_t              ascending[BATCH_ROWS_MAX];
 
     /* The block of the last block slice; NULL at the beginning of a batch. */
-    const struct column_block *block;
-    struct block_column       *columns; /* in op->rows once a segment has them */
-    struct block_column       *found;
-    bool                       fits;
-    enum block_outcome         outcome;
-    struct row_mask            mask;
+    const struct column_block  *block;
+    const struct chosen_chunks *chunks;
+    struct block_column        *columns; /* in op->rows once a segment has them */
+    struct block_column        *found;
+    bool                        fits;
+    enum block_outcome          outcome;
+    struct row_mask             mask;
 
     struct segment *segments; /* in op->rows */
     size_t          segment_count, segment_capacity;
@@ -110,17 +112,17 @@ static bool is_dense(const struct segment *s, struct row_places rows)
 static void unpack_field(const struct loading *l, const struct segment *s, struct row_places rows,
                          int64_t *out)
 {
+    const struct column_block *block = column_in(l, s)->block;
     const struct stored_column f = *column_in(l, s)->field;
 
     if (is_dense(s, rows)) {
-        column_unpack(s->block, &f, rows.positions[s->from], (size_t)(s->to - s->from),
-                      out + s->from);
+        column_unpack(block, &f, rows.positions[s->from], (size_t)(s->to - s->from), out + s->from);
     } else {
         for (size_t i = 0; i < rows.count; i++)
-            out[rows.slots[i]] = column_number(s->block, &f, rows.positions[rows.slots[i]]);
+            out[rows.slots[i]] = column_number(block, &f, rows.positions[rows.slots[i]]);
     }
     for (size_t i = 0; f.presence != 0 && i < rows.count; i++)
-        l->nulls[rows.slots[i]] = !column_has(s->block, &f, rows.positions[rows.slots[i]]);
+        l->nulls[rows.slots[i]] = !column_has(block, &f, rows.positions[rows.slots[i]]);
 }
 
 static void mark_nulls(const struct loading *l, struct row_places rows)
@@ -252,7 +254,7 @@ static bool has_dictionaries(const struct loading *l)
 static status translate(const struct loading *l, const struct segment *s, size_t own, uint32_t *out)
 {
     const struct block_column *c = column_in(l, s);
-    datum                      value = {.s = column_string(s->block, c->field, own)};
+    datum                      value = {.s = column_string(c->block, c->field, own)};
 
     if (!type_value_is_sound(c->type, value))
         return STATUS_NO_DATA;
@@ -262,19 +264,20 @@ static status translate(const struct loading *l, const struct segment *s, size_t
 /* A few rows are translated one by one, many through a table of the block's codes. */
 static status load_segment_codes(const struct loading *l, const struct segment *s, uint32_t *out)
 {
+    const struct column_block *block = column_in(l, s)->block;
     const struct stored_column f = *column_in(l, s)->field;
-    const uint8_t             *own = (const uint8_t *)column_block_at(s->block, f.numbers);
+    const uint8_t             *own = (const uint8_t *)column_block_at(block, f.numbers);
     struct row_places          rows = live_in(l, s);
     uint32_t                   codes[COLUMN_CODES_MAX];
     size_t                     count = (size_t)f.greatest + 1, width = f.width;
 
     for (size_t i = 0; f.presence != 0 && i < rows.count; i++)
-        l->nulls[rows.slots[i]] = !column_has(s->block, &f, rows.positions[rows.slots[i]]);
+        l->nulls[rows.slots[i]] = !column_has(block, &f, rows.positions[rows.slots[i]]);
     if (rows.count < count) {
         for (size_t i = 0; i < rows.count; i++) {
             size_t slot = rows.slots[i];
 
-            TRY_RETURN(translate(l, s, (size_t)column_number(s->block, &f, rows.positions[slot]),
+            TRY_RETURN(translate(l, s, (size_t)column_number(block, &f, rows.positions[slot]),
                                  &out[slot]));
         }
         return STATUS_OK;
@@ -365,8 +368,8 @@ static status load_column(struct vector_loader *base, struct live_rows live, str
 
 /* ---- building batches ---- */
 
-status block_batch_new(struct op *op, struct column_request request, const struct batch *singles,
-                       struct block_batch **out)
+status block_batch_new(struct op *op, struct column_request request, const struct top_bound *top,
+                       const struct batch *singles, struct block_batch **out)
 {
     struct arena         *a = op->x->arena;
     struct block_batch   *b = ARENA_NEW(a, struct block_batch);
@@ -388,13 +391,20 @@ status block_batch_new(struct op *op, struct column_request request, const struc
     }
     for (size_t i = 0; i < BATCH_ROWS_MAX; i++)
         b->ascending[i] = (uint16_t)i;
-    TRY_RETURN(block_filter_new(op, &b->filter));
+    TRY_RETURN(block_filter_new(op, top, &b->filter));
+    b->chooser = chunk_choice_new(a, request, b->filter);
     *out = b;
     return STATUS_OK;
 }
 
+struct chunk_chooser *block_batch_chooser(struct block_batch *b)
+{
+    return b->chooser;
+}
+
 void block_batch_begin(struct block_batch *b)
 {
+    chunk_choice_review(b->chooser);
     b->block = NULL;
     b->segments = NULL;
     b->segment_count = b->segment_capacity = b->covered = b->single_count = 0;
@@ -405,13 +415,24 @@ bool block_batch_has_blocks(const struct block_batch *b)
     return b->segment_count > 0;
 }
 
-static void enter_block(struct block_batch *b, const struct column_block *block)
+static void enter_block(struct block_batch *b, const struct block_slice *s)
 {
-    b->block = block;
+    b->block = s->block;
+    b->chunks = s->chunks;
     b->columns = NULL;
-    b->fits = block_columns_find(&b->request, block, b->found);
+    if (s->chunks != NULL && s->chunks->is_skipped) {
+        b->fits = true;
+        b->outcome = BLOCK_DROP_ALL;
+        return;
+    }
+    b->fits = s->chunks != NULL || block_columns_match(&b->request, s->block);
+    b->fits = b->fits && block_columns_find(&b->request, s->block, b->found);
+    if (s->chunks != NULL) {
+        ASSERT(b->fits); /* as the chooser has found */
+        block_columns_attach(&b->request, s->chunks, b->found);
+    }
     if (b->fits)
-        b->outcome = block_filter_apply(b->filter, block, b->found, &b->mask);
+        b->outcome = block_filter_apply(b->filter, b->found, s->block->count, &b->mask);
 }
 
 /* Record the slots up to `count` that no block slice has filled as single rows. */
@@ -472,8 +493,8 @@ bool block_batch_add(struct block_batch *b, struct block_slice *s, size_t count_
     size_t from = s->from, kept, dropped;
 
     ASSERT(*count < count_max && count_max <= BATCH_ROWS_MAX);
-    if (s->block != b->block)
-        enter_block(b, s->block);
+    if (s->block != b->block || s->chunks != b->chunks)
+        enter_block(b, s);
     if (!b->fits)
         return false;
     kept = take_rows(b, s, count_max - *count, b->positions + *count);

@@ -8,15 +8,19 @@
 #define LINERA_SQL_EXEC_SCAN_BLOCK_BATCH_H
 
 #include "sql/eval/vector/vector.h"
-#include "sql/exec/op.h"
-#include "sql/table/block_columns.h"
+#include "sql/exec/scan/block_filter.h"
 
 struct block_batch;
 
 /* Create it for the raw columns of `op`, in the execution's arena. The caller decodes single rows
- * into `singles`, each at its position in the batch. This also begins the first batch. */
+ * into `singles`, each at its position in the batch. This also begins the first batch. `top` is as
+ * in block_filter_new(). */
 status MAY_YIELD block_batch_new(struct op *op, struct column_request request,
-                                 const struct batch *singles, struct block_batch **out) MUST_CHECK;
+                                 const struct top_bound *top, const struct batch *singles,
+                                 struct block_batch **out) MUST_CHECK;
+
+/* For the scan's cursor. Slices of row groups then have the chunks that the batch needs. */
+struct chunk_chooser *block_batch_chooser(struct block_batch *b);
 
 /* Begin a batch. Call it after op->rows was reset, or on an empty batch whose blocks may be
  * released. */

@@ -23,9 +23,10 @@ struct limit {
 };
 
 struct block_filter {
-    struct op   *op;
-    size_t       count;
-    struct limit limits[LIMITS_MAX];
+    struct op              *op;
+    const struct top_bound *top;
+    size_t                  count;
+    struct limit            limits[LIMITS_MAX];
 };
 
 /* ---- the limits of a filter ---- */
@@ -174,10 +175,11 @@ static status MAY_YIELD add_condition(struct block_filter *f, const struct eval 
 }
 
 /* A filter with side effects must see every row. */
-status block_filter_new(struct op *op, struct block_filter **out)
+status block_filter_new(struct op *op, const struct top_bound *top, struct block_filter **out)
 {
     *out = ARENA_NEW(op->x->arena, struct block_filter);
     (*out)->op = op;
+    (*out)->top = top;
     return op->filter != NULL && !op->has_effects ? add_condition(*out, op->filter) : STATUS_OK;
 }
 
@@ -244,9 +246,42 @@ static bool is_joined_away(const struct op *op, const struct block_column *colum
     return false;
 }
 
+static bool has_top_bound(const struct block_filter *f)
+{
+    return f->top != NULL && f->top->is_set && !f->op->cache_tried;
+}
+
+/* Returns false if no row can be within the bounds. */
+static bool select_within(const struct block_column *c, struct bounds wanted, struct row_mask *mask,
+                          bool *is_masked)
+{
+    if (wanted.low > wanted.high)
+        return false;
+    if (c->origin != ORIGIN_FIELD || is_row_group(c->block) ||
+        (wanted.low == c->low && wanted.high == c->high))
+        return true;
+    if (!*is_masked)
+        memset(mask, 0xff, sizeof *mask);
+    *is_masked = true;
+    column_select(c->block, c->field, (int64_t)wanted.low, (int64_t)wanted.high, mask);
+    return true;
+}
+
+static bool select_top(const struct top_bound *top, const struct block_column *c,
+                       struct row_mask *mask, bool *is_masked)
+{
+    struct bounds wanted = {c->low, c->high};
+
+    if (!c->has_bounds || (c->may_be_null && top->nulls_first))
+        return true;
+    apply_limit(&(struct limit){.value = top->value, .is_upper = !top->is_descending}, 0, &wanted);
+    return select_within(c, wanted, mask, is_masked);
+}
+
 /* A null passes no comparison, so it may be kept or dropped. */
-enum block_outcome block_filter_apply(const struct block_filter *f, const struct column_block *b,
-                                      const struct block_column *columns, struct row_mask *mask)
+enum block_outcome block_filter_apply(const struct block_filter *f,
+                                      const struct block_column *columns, size_t rows,
+                                      struct row_mask *mask)
 {
     bool   is_masked = false;
     size_t kept;
@@ -257,19 +292,23 @@ enum block_outcome block_filter_apply(const struct block_filter *f, const struct
         const struct block_column *c = &columns[f->limits[i].column];
         struct bounds              wanted;
 
-        if (!c->has_bounds || !bounds_at(f, i, c, &wanted))
-            continue;
-        if (wanted.low > wanted.high)
+        if (c->has_bounds && bounds_at(f, i, c, &wanted) &&
+            !select_within(c, wanted, mask, &is_masked))
             return BLOCK_DROP_ALL;
-        if (c->origin != ORIGIN_FIELD || (wanted.low == c->low && wanted.high == c->high))
-            continue;
-        if (!is_masked)
-            memset(mask, 0xff, sizeof *mask);
-        is_masked = true;
-        column_select(b, c->field, (int64_t)wanted.low, (int64_t)wanted.high, mask);
     }
-    kept = is_masked ? row_mask_count(mask, b->count) : b->count;
+    if (has_top_bound(f) && !select_top(f->top, &columns[f->top->column], mask, &is_masked))
+        return BLOCK_DROP_ALL;
+    kept = is_masked ? row_mask_count(mask, rows) : rows;
     if (kept == 0)
         return BLOCK_DROP_ALL;
-    return kept <= b->count / KEPT_DIVISOR ? BLOCK_KEEP_MASKED : BLOCK_KEEP_ALL;
+    return kept <= rows / KEPT_DIVISOR ? BLOCK_KEEP_MASKED : BLOCK_KEEP_ALL;
+}
+
+bool block_filter_limits(const struct block_filter *f, size_t column)
+{
+    for (size_t i = 0; i < f->count; i++) {
+        if (f->limits[i].column == column)
+            return true;
+    }
+    return has_top_bound(f) && f->top->column == column;
 }

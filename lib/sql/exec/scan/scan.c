@@ -126,6 +126,11 @@ void scan_expect_offset(struct op *op, uint64_t skipped, uint64_t rows)
         scan_expect_limit(op, rows);
 }
 
+struct top_bound *scan_top_bound(struct op *scan)
+{
+    return &((struct scan_op *)scan)->top;
+}
+
 /* ---- prefetching ---- */
 
 static bool fetches_rows(const struct scan_op *o)
@@ -779,8 +784,6 @@ static status read_block_slice(struct scan_op *o, size_t *count)
 {
     slice key, value;
 
-    if (o->blocks == NULL)
-        TRY_RETURN(block_batch_new(&o->op, request_of(o), &o->raw, &o->blocks));
     if (block_batch_add(o->blocks, &o->block_slice, o->batch_rows, count))
         return STATUS_OK;
     block_entry(o->block_slice.block, o->block_slice.from++, o->op.rows, &key, &value);
@@ -809,7 +812,7 @@ static status next_from_blocks(struct scan_op *o, size_t *count)
             continue;
         }
         TRY_RETURN(reach_cursor(o, *count));
-        st = txn_cursor_next_block_slice(o->cursor, keeps, &found);
+        st = txn_cursor_next_block_slice(o->cursor, block_batch_chooser(o->blocks), keeps, &found);
         if (st == STATUS_NO_DATA && !keeps) {
             close_cursor(o);
             TRY_RETURN(sql_maybe_yield(o->op.x->c));
@@ -839,14 +842,15 @@ static status scan_next_vectors(struct op *op, const struct vector_batch **vecto
     if (!o->reads_blocks)
         return scan_next(op, datums);
     o->batch_rows = MIN(o->batch_rows, op->x->eval.batch_rows);
-    if (o->blocks != NULL)
-        block_batch_begin(o->blocks);
+    if (o->blocks == NULL)
+        TRY_RETURN(block_batch_new(op, request_of(o), &o->top, &o->raw, &o->blocks));
+    block_batch_begin(o->blocks);
     st = next_from_blocks(o, &count);
     if (count == 0 || (!st_ok(st) && st != STATUS_NO_DATA))
         return st;
     o->batch_rows = op_next_batch_rows(op, o->batch_rows);
     o->raw.rows = count;
-    if (o->blocks != NULL && block_batch_has_blocks(o->blocks))
+    if (block_batch_has_blocks(o->blocks))
         *vectors = block_batch_finish(o->blocks, count);
     else
         *datums = &o->raw;

@@ -2,6 +2,7 @@
 #ifndef LINERA_SQL_EXEC_SCAN_SCAN_INTERNAL_H
 #define LINERA_SQL_EXEC_SCAN_SCAN_INTERNAL_H
 
+#include "sql/exec/scan/block_filter.h"
 #include "sql/exec/scan/block_batch.h"
 #include "sql/exec/scan/guard_lock.h"
 #include "sql/exec/scan/key_spans.h"
@@ -67,6 +68,7 @@ struct scan_op {
     size_t                     spans_expected, rows_expected;
     struct txn_expected_lock   lock;                    /* scan_expect_locks(); LOCK_NONE: none */
     bool                       has_given, reads_blocks; /* since the rewind; given: returned rows */
+    struct top_bound           top;
     struct block_slice         block_slice; /* the unread part of the cursor's last one */
     struct block_batch        *blocks;      /* NULL until the first block slice */
 };

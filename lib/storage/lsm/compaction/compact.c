@@ -152,6 +152,8 @@ static void learn_format(struct lsm *l, const struct lsm_table *t)
         return;
     engine_separate_history(&l->base);
     engine_allow_columns(&l->base);
+    if (lsm_table_footer(t)->has_groups)
+        engine_allow_row_groups(&l->base);
 }
 
 static status next_chunk(struct compaction *c, struct input *in, struct lsm_table_chunk *out)

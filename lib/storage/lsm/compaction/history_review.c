@@ -193,11 +193,12 @@ static uint64_t entries_to_compact(const struct lsm *l, struct lsm_span s)
 }
 
 static void MAY_YIELD compact_span(struct lsm *l, const struct buf *start, const struct buf *end,
-                                   hlc_ts ts, bool transposes)
+                                   hlc_ts ts, const struct row_scan_span *scanned)
 {
     SCOPED(buf) struct buf scratch = {0};
     struct lsm_span        s;
-    status                 st;
+    bool   makes_groups = scanned != NULL && scanned->wide_rows >= scanned->rows / 2;
+    status st;
 
     buf_init(&scratch, l->heap);
     buf_append_slice(&scratch, buf_slice(start));
@@ -205,8 +206,8 @@ static void MAY_YIELD compact_span(struct lsm *l, const struct buf *start, const
     s = (struct lsm_span){slice_make(scratch.data, start->size),
                           slice_from(buf_slice(&scratch), start->size)};
     st = lsm_compact_span(l, s, ts);
-    if (st_ok(st) && transposes)
-        st = lsm_convert_to_columns(l, s);
+    if (st_ok(st) && scanned != NULL)
+        st = lsm_convert_to_columns(l, s, makes_groups);
     if (!st_ok(st) && status_code(st) != ST_CANCELLED)
         log_warn(env_log(l->base.env), "could not compact a span", kv_status(st));
     st_clear(st);
@@ -232,7 +233,7 @@ static void MAY_YIELD review_waste(struct lsm *l)
     if (!is_wasteful(l) || l->base.state != ENGINE_RUNNING)
         return;
     if (is_worth_compacting(l, &r->start, &r->end, r->waste)) {
-        compact_span(l, &r->start, &r->end, HLC_TS_MAX, false);
+        compact_span(l, &r->start, &r->end, HLC_TS_MAX, NULL);
         r->waste = 0;
     }
     r->waste -= r->waste / 16;
@@ -253,7 +254,7 @@ static void forget_row_scan(struct row_scan_span *s)
 {
     buf_deinit(&s->start);
     buf_deinit(&s->end);
-    s->rows = 0;
+    s->rows = s->wide_rows = 0;
 }
 
 void lsm_forget_row_scans(struct lsm *l)
@@ -282,24 +283,25 @@ static struct row_scan_span *row_scan_slot(struct lsm *l, struct lsm_span s)
     return least;
 }
 
-void lsm_note_single_rows(struct lsm *l, struct lsm_span s, uint64_t shown, uint64_t row_scans)
+void lsm_note_single_rows(struct lsm *l, struct lsm_span s, uint64_t rows, uint64_t wide_rows)
 {
     struct row_scan_span *place;
 
-    if (!KNOB_REACHED(shown, COLUMN_SCAN_ROWS_MIN))
-        return;
     if (l->base.parent != NULL) {
-        lsm_report_to_parent(l, lsm_note_single_rows, s, shown, row_scans);
+        lsm_report_to_parent(l, lsm_note_single_rows, s, rows, wide_rows);
         return;
     }
-    if (lsm_column_rows_least(l) == 0 || l->is_closing)
+    if (!l->base.columns.allows_groups)
+        rows -= wide_rows;
+    if (lsm_column_rows_least(l) == 0 || l->is_closing || rows == 0)
         return;
     place = row_scan_slot(l, s);
     if (slice_cmp(s.start, buf_slice(&place->start)) < 0)
         buf_set(&place->start, s.start);
     if (slice_cmp(s.end, buf_slice(&place->end)) > 0)
         buf_set(&place->end, s.end);
-    place->rows += row_scans;
+    place->rows += rows;
+    place->wide_rows += wide_rows;
     if (has_many_single_rows(l, place))
         lsm_review_soon(l);
 }
@@ -312,10 +314,11 @@ static void MAY_YIELD review_row_scans(struct lsm *l)
         if (!has_many_single_rows(l, s) || l->is_closing)
             continue;
         if (lsm_column_rows_least(l) > 0 && is_worth_compacting(l, &s->start, &s->end, s->rows)) {
-            compact_span(l, &s->start, &s->end, HLC_TS_MAX, true);
-            s->rows = 0;
+            compact_span(l, &s->start, &s->end, HLC_TS_MAX, s);
+            s->rows = s->wide_rows = 0;
         }
         s->rows -= (s->rows + 15) / 16;
+        s->wide_rows -= (s->wide_rows + 15) / 16;
         l->review.is_wanted = l->review.is_wanted || has_many_single_rows(l, s);
     }
 }
@@ -338,7 +341,7 @@ static void MAY_YIELD review(struct lsm *l)
     r->next_us = from_us + MIN(MAX(pause_us, (uint64_t)PAUSE_LEAST_US), (uint64_t)PAUSE_MOST_US);
     lsm_start_compaction(l);
     if (r->blocked_ts != 0 && l->base.state == ENGINE_RUNNING)
-        compact_span(l, &r->blocked_start, &r->blocked_end, r->blocked_ts, false);
+        compact_span(l, &r->blocked_start, &r->blocked_end, r->blocked_ts, NULL);
     r->blocked_ts = 0;
     review_waste(l);
     review_row_scans(l);

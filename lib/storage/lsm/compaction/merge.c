@@ -4,6 +4,7 @@
 #include "base/heap.h"
 #include "env/job_pace.h"
 #include "storage/knobs.h"
+#include "storage/lsm/sstable/row_group.h"
 
 enum { OUTPUT_SIZE = 1 << 20 }; /* output to accumulate for one write */
 
@@ -23,7 +24,8 @@ struct source {
     bool                has_ended;
     struct block       *block;
     struct block_cursor at;
-    struct block       *value; /* of a value block, for the entry at the cursor */
+    struct block       *value; /* the value block or row chunk of the entry at the cursor */
+    struct chunk_place  rows;  /* of that row chunk */
     struct lsm_entry    entry;
     bool                is_shown; /* `entry` is the source's next entry */
 
@@ -55,6 +57,7 @@ struct merge {
     int        older_holds; /* -1: not computed yet */
     bool       is_waiting;  /* the least entry is kept, and waits for an output table */
 
+    struct buf               grouped_upto; /* the last key of the row groups that have begun */
     struct pick_older_cursor older;
     struct pick_cutter       cutter;
     size_t                   cut_at; /* the next of options.cuts */
@@ -131,6 +134,7 @@ struct merge *merge_new(const struct merge_options *options)
     buf_init(&m->key, NULL);
     buf_init(&m->clear_from, NULL);
     buf_init(&m->bound, NULL);
+    buf_init(&m->grouped_upto, NULL);
     return m;
 }
 
@@ -171,6 +175,7 @@ void merge_free(struct merge *m)
     buf_deinit(&m->key);
     buf_deinit(&m->clear_from);
     buf_deinit(&m->bound);
+    buf_deinit(&m->grouped_upto);
     heap_free(m);
 }
 
@@ -256,6 +261,20 @@ static status open_block(struct merge *m, const struct chunk *c, const struct bl
     return STATUS_OK;
 }
 
+static status load_from_group(struct merge *m, const struct chunk *c, struct source *s)
+{
+    if (s->at.pos == 0 || s->at.pos == s->rows.to) {
+        s->rows = row_group_find_row(block_columns(s->block), s->at.pos);
+        heap_free(s->value);
+        s->value = NULL;
+        TRY_RETURN(open_block(m, c, &s->rows.handle, &s->value));
+        TRY_RETURN(block_load_chunk(s->value));
+        TRY_RETURN(chunk_check_place(s->value, &s->rows));
+    }
+    s->entry.value = chunk_value(s->value, &s->rows, s->at.pos);
+    return STATUS_OK;
+}
+
 /* Makes the cursor's entry the source's next entry. */
 static status show(struct merge *m, struct source *s)
 {
@@ -266,6 +285,8 @@ static status show(struct merge *m, struct source *s)
     if (c->seal.global_ts != 0)
         s->entry.ts = c->seal.global_ts;
     s->is_shown = true;
+    if (s->block->is_group)
+        return load_from_group(m, c, s);
     if (!s->at.is_out_of_line)
         return STATUS_OK;
     heap_free(s->value);
@@ -488,8 +509,24 @@ static bool open_table(struct merge *m)
     return true;
 }
 
+/* Row groups are kept, and include the new rows that fall into them. */
+static void note_group(struct merge *m, const struct source *s)
+{
+    const struct column_block *g = block_columns(s->block);
+    SCOPED(buf) struct buf     last = {0};
+
+    buf_set(&last, column_block_prefix(g));
+    buf_append_slice(&last, column_string(g, &g->keys, g->count - 1u));
+    if (slice_cmp(buf_slice(&last), buf_slice(&m->grouped_upto)) > 0)
+        buf_set(&m->grouped_upto, buf_slice(&last));
+}
+
 static void write_entry(struct merge *m, const struct lsm_entry *e)
 {
+    if (m->options.pick->makes_groups || m->grouped_upto.size > 0)
+        table_writer_expect_scans(m->writer,
+                                  m->options.pick->makes_groups ||
+                                      slice_cmp(e->key, buf_slice(&m->grouped_upto)) <= 0);
     if (e->kind == LSM_TOMBSTONE && !older_holds(m))
         table_writer_bury(m->writer, e);
     else
@@ -625,6 +662,8 @@ status merge_step(struct merge *m, enum merge_state *state, size_t *source)
         if (!reach_least(m, state))
             return STATUS_OK;
         *source = m->order[0];
+        if (m->sources[*source].at.pos == 0 && m->sources[*source].block->is_group)
+            note_group(m, &m->sources[*source]);
         if (m->is_waiting || is_wanted(m, *source)) {
             m->is_waiting = !open_table(m);
             if (m->is_waiting) {

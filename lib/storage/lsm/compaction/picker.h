@@ -76,6 +76,7 @@ struct pick {
     slice                  end;        /* ... and exclusive end, never empty */
     /* A trivial move: an edit moves the tables to output_level without rewriting them. */
     bool                   is_move;
+    bool                   makes_groups; /* for all wide rows, not only those that had one */
     /* By level, the tables below output_level that overlap the span. The output shadows them. */
     struct pick_bounds     older[LSM_LEVELS];
     bool                   has_older;

@@ -6,8 +6,9 @@ enum { LOOK_US = 100 * 1000 };
 
 enum pass_kind {
     PASS_DOWN,
-    PASS_EXPIRED, /* this pass and the next rewrite tables in place */
+    PASS_EXPIRED, /* this pass and the following rewrite tables in place */
     PASS_TRANSPOSE,
+    PASS_GROUP,
 };
 
 /* One pass over the tables that a level has when the pass begins. */
@@ -42,6 +43,8 @@ static bool is_due(const struct pass *p, const struct version_table *vt)
         return false;
     if (p->kind == PASS_TRANSPOSE)
         return vt->file->handle != NULL && !lsm_table_footer(vt->file->handle)->has_columns;
+    if (p->kind == PASS_GROUP)
+        return vt->file->handle != NULL && !lsm_table_footer(vt->file->handle)->is_grouped;
     if (p->kind == PASS_EXPIRED)
         return may_have_expired(p, vt);
     return (t->ts_min <= p->ts || t->clears > 0) &&
@@ -86,8 +89,10 @@ static status run_pass(struct pass *p)
         if (l->is_closing || env_cancelled(env))
             return status_new(ST_CANCELLED, "the collection of history was interrupted");
         pick = pick_table(p, t);
-        if (pick != NULL)
+        if (pick != NULL) {
             pick->may_use_ballast = lsm_is_freeing(l);
+            pick->makes_groups = p->kind == PASS_GROUP;
+        }
         st = pick != NULL ? lsm_compact(l, pick)
                           : env_wait(env, &l->idle, env_deadline(env, LOOK_US));
         if (!st_ok(st) && status_code(st) != ST_CANCELLED && status_code(st) != ST_TIMED_OUT)
@@ -149,12 +154,15 @@ static status open_tables(struct lsm *l, struct lsm_span s)
     return st;
 }
 
-status lsm_convert_to_columns(struct lsm *l, struct lsm_span s)
+status lsm_convert_to_columns(struct lsm *l, struct lsm_span s, bool makes_groups)
 {
+    enum pass_kind kind =
+        makes_groups && l->base.columns.allows_groups ? PASS_GROUP : PASS_TRANSPOSE;
+
     TRY_RETURN(open_tables(l, s));
     for (unsigned level = LSM_LEVELS - 1; level > 0; level--)
-        TRY_RETURN(run_pass(
-            &(struct pass){l, s, HLC_TS_MAX, level, PASS_TRANSPOSE, l->set.next_file_number}));
+        TRY_RETURN(
+            run_pass(&(struct pass){l, s, HLC_TS_MAX, level, kind, l->set.next_file_number}));
     return STATUS_OK;
 }
 

@@ -1,5 +1,7 @@
 #include "storage/lsm/sstable/block.h"
 
+#include "storage/lsm/sstable/row_group.h"
+
 enum {
     BLOCK_ALIGN = 64,
     /* How much longer a page's header is than a block's. */
@@ -125,15 +127,20 @@ struct block *block_new(struct heap *heap, uint32_t raw_size)
     b->memory_size = (uint32_t)size;
     b->raw_size = raw_size;
     b->content_size = raw_size;
-    b->has_columns = false;
+    b->has_columns = b->is_group = b->is_chunk = false;
     b->raw = (char *)(b + 1) + PAGE_LEAD + (BLOCK_ALIGN - at % BLOCK_ALIGN) % BLOCK_ALIGN;
     return b;
+}
+
+static bool layout_has_columns(char layout)
+{
+    return layout == BLOCK_LAYOUT_COLUMNS || layout == BLOCK_LAYOUT_ROW_GROUP;
 }
 
 uint32_t block_image_size(slice content)
 {
     ASSERT(content.size >= BLOCK_HEADER_SIZE);
-    if (content.data[0] == BLOCK_LAYOUT_COLUMNS)
+    if (layout_has_columns(content.data[0]))
         return (uint32_t)content.size;
     return (uint32_t)(content.size + get_u16le(content.data + 2) * (size_t)SLOT_EXTRA);
 }
@@ -288,14 +295,31 @@ static void write_page_header(const struct block *b, const struct loader *l)
     p->level = (uint8_t)l->level;
 }
 
+status block_check_whole(const struct block *b)
+{
+    return b->content_size == b->raw_size
+               ? STATUS_OK
+               : status_new(ST_CORRUPT, "block has %u bytes, expected %u", b->content_size,
+                            b->raw_size);
+}
+
+status block_load_chunk(struct block *b)
+{
+    TRY_RETURN(block_check_whole(b));
+    TRY_RETURN(chunk_check(block_raw(b)));
+    b->is_chunk = true;
+    return STATUS_OK;
+}
+
 static status load_columns(struct block *b)
 {
-    if (b->content_size != b->raw_size)
-        return status_new(ST_CORRUPT, "block has %u bytes, expected %u", b->content_size,
-                          b->raw_size);
+    TRY_RETURN(block_check_whole(b));
     TRY_RETURN(column_block_check(block_raw(b)));
     if (column_block_prefix(block_columns(b)).data[0] != LSM_SPACE_DATA)
         return status_new(ST_CORRUPT, "the block has columns, but no versioned keys");
+    b->is_group = is_row_group(block_columns(b));
+    if (b->is_group)
+        TRY_RETURN(row_group_check(block_columns(b), b->raw_size));
     b->has_columns = true;
     return STATUS_OK;
 }
@@ -306,7 +330,7 @@ status block_load(struct block *b, unsigned level)
     const struct page *p = block_page(b);
 
     ASSERT(level <= BLOCK_LEVEL_MAX);
-    if (level == 0 && b->content_size > 0 && b->raw[0] == BLOCK_LAYOUT_COLUMNS)
+    if (level == 0 && b->content_size > 0 && layout_has_columns(b->raw[0]))
         return load_columns(b);
     TRY_RETURN(load_header(&l, b, level));
     make_slots(&l, b);
@@ -372,7 +396,7 @@ slice block_rebuild_value(const struct block *b, unsigned pos, struct buf *scrat
 {
     const struct column_block *c = block_columns(b);
 
-    ASSERT(b->has_columns && pos < c->count);
+    ASSERT(b->has_columns && !b->is_group && pos < c->count);
     buf_reset(scratch);
     return column_block_value(c, pos, buf_reserve(scratch, c->value_buffer_size));
 }

@@ -24,8 +24,8 @@
  * filter for that child (on level 2) contains the key if the table has any version at or below ts,
  * because a separator falls between versions only if both sides have some.
  *
- * A data block may instead be a column block (storage/columns.h). It is not a page then, and only
- * functions that say so accept it. */
+ * A data block may instead be a column block or the header of a row group (storage/columns.h). It
+ * is not a page then, and only functions that say so accept it. */
 #ifndef LINERA_STORAGE_LSM_SSTABLE_BLOCK_H
 #define LINERA_STORAGE_LSM_SSTABLE_BLOCK_H
 
@@ -54,6 +54,7 @@ enum block_layout {
     BLOCK_LAYOUT_ROWS = 1,
     BLOCK_LAYOUT_SUMMARIES = 2, /* index block with a summary after each child */
     BLOCK_LAYOUT_COLUMNS = COLUMN_BLOCK_LAYOUT,
+    BLOCK_LAYOUT_ROW_GROUP = ROW_GROUP_LAYOUT,
 };
 
 /* The location of a block of any kind in its file. */
@@ -92,9 +93,10 @@ void block_summary_add(struct block_summary *sum, const struct block_summary *pa
 struct block {
     uint32_t memory_size; /* total bytes allocated */
     uint32_t raw_size;
-    uint32_t content_size; /* bytes in `raw` before block_load(); at most raw_size */
-    bool     has_columns;  /* set by block_load() */
-    char    *raw;          /* 64-byte aligned */
+    uint32_t content_size;          /* bytes in `raw` before block_load(); at most raw_size */
+    bool     has_columns, is_group; /* set by block_load(); a row group has both */
+    bool     is_chunk;              /* set by block_load_chunk() */
+    char    *raw;                   /* 64-byte aligned */
 };
 
 /* Allocates an uninitialized block of `raw_size` bytes (from its handle). Returns NULL if memory is
@@ -115,6 +117,11 @@ uint32_t block_image_size(slice content);
  * block. CORRUPT describes the damage or an unknown layout; the block can then only be freed. Call
  * it once per block. */
 status block_load(struct block *b, unsigned level) MUST_CHECK;
+/* The same for a chunk of a row group. */
+status block_load_chunk(struct block *b) MUST_CHECK;
+/* For blocks that do not go through block_load(): returns CORRUPT unless the content has the size
+ * given by the handle. */
+status block_check_whole(const struct block *b) MUST_CHECK;
 
 /* Returns the image of a loaded block, for page_lower_bound(), page_key_is() and similar. Use
  * block_value() instead of page_value(), which ignores out-of-line values. */
@@ -167,8 +174,8 @@ struct block_cursor {
     unsigned            pos;   /* when valid */
     bool                valid;
     /* The current entry, borrowed until the cursor moves. In a data block the value is valid only
-     * after block_cursor_load(), and is empty if it is out of line. In an index block this has the
-     * separator's key and timestamp. */
+     * after block_cursor_load(), and is empty if it is out of line or in a row group. In an index
+     * block this has the separator's key and timestamp. */
     struct lsm_entry    entry;
     bool                is_out_of_line;
     struct block_handle value_handle;
@@ -196,7 +203,7 @@ void block_cursor_move(struct block_cursor *c, unsigned pos);
 /* Reassembles the value if the block is a column block. */
 static inline void block_cursor_load(struct block_cursor *c)
 {
-    if (c->block->has_columns && c->entry.value.size == 0)
+    if (c->block->has_columns && !c->block->is_group && c->entry.value.size == 0)
         c->entry.value = block_rebuild_value(c->block, c->pos, &c->value);
 }
 

@@ -4,24 +4,26 @@
 #include "base/hmap.h"
 #include "storage/knobs.h"
 #include "storage/lsm/sstable/row_fields.h"
+#include "storage/lsm/sstable/row_group.h"
 
 enum {
-    ROW_SIZE_MAX = 256, /* in a block, on average */
-    SHRINKING_MAX = 4,  /* buffer at most this multiple of the target size */
-    ROWS_PER_CODE = 3,  /* minimum for a dictionary to be worth its lookups */
+    GROUP_VALUE_SIZE_MAX = 4 << 20,
+    GROUP_KEY_BYTES = 16 << 10, /* without their prefix; a point read may have to load them */
+    SHRINKING_MAX = 4,          /* buffer at most this multiple of the target size */
+    ROWS_PER_CODE = 3,          /* minimum for a dictionary to be worth its lookups */
     DICTIONARY_SLOTS = 4 * COLUMN_CODES_MAX,
 };
 
 struct gathered {
     hlc_ts   ts;
     uint32_t at; /* of the key in `bytes`; the value follows */
-    uint16_t key_size, value_size;
+    uint32_t key_size, value_size;
 };
 
 struct column_builder {
     size_t            size_target;
     size_t            bytes_target; /* input bytes for a full block, judging by the last one */
-    size_t            count;
+    size_t            count, key_bytes;
     struct gathered   entries[COLUMN_BLOCK_ROWS_MAX];
     struct buf        bytes;
     /* Per-row state of the block being written. */
@@ -30,6 +32,7 @@ struct column_builder {
     slice             strings[COLUMN_BLOCK_ROWS_MAX];
     int64_t           numbers[COLUMN_BLOCK_ROWS_MAX];
     slice             dictionary[COLUMN_CODES_MAX];
+    struct buf        chunk;
 };
 
 /* ---- gathering ---- */
@@ -41,6 +44,7 @@ struct column_builder *column_builder_new(size_t size_target)
     ASSERT(size_target <= COLUMN_BLOCK_SIZE_MAX / 2 + 16);
     b->size_target = b->bytes_target = size_target;
     buf_init(&b->bytes, NULL);
+    buf_init(&b->chunk, NULL);
     return b;
 }
 
@@ -50,18 +54,14 @@ void column_builder_free(struct column_builder *b)
         return;
     row_fields_deinit(&b->found);
     buf_deinit(&b->bytes);
+    buf_deinit(&b->chunk);
     heap_free(b);
 }
 
-bool column_builder_takes(const struct lsm_entry *e)
+bool column_builder_takes(const struct lsm_entry *e, bool may_group)
 {
     return e->kind == LSM_VALUE && e->key.data[0] == LSM_SPACE_DATA && e->value.size > 0 &&
-           e->value.size <= ROW_FIELDS_VALUE_SIZE_MAX;
-}
-
-bool column_builder_is_full(const struct column_builder *b)
-{
-    return KNOB_REACHED(b->count, COLUMN_BLOCK_ROWS) || b->bytes.size >= b->bytes_target;
+           e->value.size <= (may_group ? (size_t)GROUP_VALUE_SIZE_MAX : (size_t)BLOCK_INLINE_MAX);
 }
 
 void column_builder_add(struct column_builder *b, const struct lsm_entry *e)
@@ -69,15 +69,16 @@ void column_builder_add(struct column_builder *b, const struct lsm_entry *e)
     ASSERT(b->count < COLUMN_BLOCK_ROWS_MAX && e->key.size <= COLUMN_BLOCK_KEY_SIZE_MAX);
     b->entries[b->count++] = (struct gathered){.ts = e->ts,
                                                .at = (uint32_t)b->bytes.size,
-                                               .key_size = (uint16_t)e->key.size,
-                                               .value_size = (uint16_t)e->value.size};
+                                               .key_size = (uint32_t)e->key.size,
+                                               .value_size = (uint32_t)e->value.size};
+    b->key_bytes += e->key.size;
     buf_append_slice(&b->bytes, e->key);
     buf_append_slice(&b->bytes, e->value);
 }
 
 void column_builder_reset(struct column_builder *b)
 {
-    b->count = 0;
+    b->count = b->key_bytes = 0;
     buf_reset(&b->bytes);
 }
 
@@ -103,6 +104,33 @@ static slice value_at(const struct column_builder *b, size_t pos)
     return slice_make(b->bytes.data + e->at + e->key_size, e->value_size);
 }
 
+static size_t prefix_size_of(const struct column_builder *b, size_t from, size_t to)
+{
+    return slice_common_size(key_at(b, from), key_at(b, to - 1));
+}
+
+bool column_builder_is_full(const struct column_builder *b, bool may_group)
+{
+    if (KNOB_REACHED(b->count, COLUMN_BLOCK_ROWS))
+        return true;
+    if (!may_group ||
+        !KNOB_EXCEEDED((b->bytes.size - b->key_bytes) / MAX(b->count, 1), WIDE_ROW_SIZE))
+        return b->bytes.size >= b->bytes_target;
+    return KNOB_REACHED(b->bytes.size, ROW_GROUP_SIZE) ||
+           b->key_bytes - b->count * prefix_size_of(b, 0, b->count) >= GROUP_KEY_BYTES;
+}
+
+bool column_builder_is_wide(const struct column_builder *b, size_t from, size_t to)
+{
+    size_t size = 0, most = 0;
+
+    for (size_t pos = from; pos < to; pos++) {
+        size += b->entries[pos].value_size;
+        most = MAX(most, b->entries[pos].value_size);
+    }
+    return most > BLOCK_INLINE_MAX || size > (to - from) * KNOB(WIDE_ROW_SIZE);
+}
+
 struct lsm_entry column_builder_entry(const struct column_builder *b, size_t pos)
 {
     ASSERT(pos < b->count);
@@ -111,7 +139,7 @@ struct lsm_entry column_builder_entry(const struct column_builder *b, size_t pos
 
 size_t column_builder_seam(const struct column_builder *b, size_t from, size_t to)
 {
-    size_t shared = slice_common_size(key_at(b, from), key_at(b, to - 1)), pos = from + 1;
+    size_t shared = prefix_size_of(b, from, to), pos = from + 1;
 
     ASSERT(pos < to);
     while (slice_common_size(key_at(b, from), key_at(b, pos)) > shared)
@@ -175,25 +203,28 @@ static void write_signed(struct writing *w, const struct field_place *places,
 static void write_strings(struct writing *w, const slice *strings, size_t count,
                           struct stored_column *c)
 {
-    size_t size = 0, offsets_size, offset;
-    bool   varies = false;
+    size_t size = 0, width = 0, offset; /* `width` is of an offset */
+    bool   varies = strings[0].size >= COLUMN_STRIDE_LONG;
     char  *area, *at;
 
     for (size_t i = 0; i < count; i++) {
         size += strings[i].size;
         varies |= strings[i].size != strings[0].size;
     }
-    c->stride = varies ? COLUMN_STRIDE_VARIES : (uint16_t)strings[0].size;
-    offsets_size = varies ? 2 * (count + 1) : 0;
-    offset = w->out->size + offsets_size;
-    area = add_area(w, offsets_size + size, &c->strings);
-    at = area + offsets_size;
-    for (size_t i = 0; i < count; at += strings[i++].size)
-        memcpy(at, strings[i].data, strings[i].size);
+    c->stride = (uint16_t)strings[0].size;
+    if (varies) {
+        width = w->out->size + 2 * (count + 1) + size > UINT16_MAX ? 4 : 2;
+        c->stride = width == 4 ? COLUMN_STRIDE_LONG : COLUMN_STRIDE_VARIES;
+    }
+    offset = w->out->size + width * (count + 1);
+    area = add_area(w, width * (count + 1) + size, &c->strings);
     for (size_t i = 0; varies && i <= count; i++) {
-        put_u16le(area + 2 * i, (uint16_t)offset);
+        put_u32le(area + width * i, (uint32_t)offset); /* what follows overwrites any excess */
         offset += i < count ? strings[i].size : 0;
     }
+    at = area + width * (count + 1);
+    for (size_t i = 0; i < count; at += strings[i++].size)
+        memcpy(at, strings[i].data, strings[i].size);
 }
 
 static void write_presence(struct writing *w, const struct field_place *places,
@@ -371,64 +402,187 @@ static struct stored_column write_heads(struct writing *w)
     return c;
 }
 
-/* Returns the size of the header, the columns' descriptions and the prefix. */
-static size_t write_block(struct writing *w, size_t from)
+/* Infers the fields of the entries from `from` on. */
+static bool find_fields(struct writing *w, size_t from)
 {
-    const struct row_fields *found = &w->builder->found;
-    slice                    first = key_at(w->builder, from);
-    size_t prefix_size = slice_common_size(first, key_at(w->builder, from + w->count - 1));
-    size_t size = sizeof(struct column_block) + found->count * sizeof(struct stored_column);
-    struct column_block header = {.layout = COLUMN_BLOCK_LAYOUT,
+    struct column_builder *b = w->builder;
+
+    ASSERT(w->count > 0 && from + w->count <= b->count && w->out->size == 0);
+    for (size_t row = 0; row < w->count; row++)
+        b->values[row] = value_at(b, from + row);
+    return row_fields_find(&b->found, b->values, w->count);
+}
+
+static void add_zeros(struct buf *out, size_t size)
+{
+    memset(buf_reserve(out, size), 0, size);
+    buf_advance(out, size);
+}
+
+/* Writes all but the fields. Returns the size of the header, the descriptions and the prefix. */
+static size_t begin_block(struct writing *w, size_t from, uint8_t layout)
+{
+    const struct column_builder *b = w->builder;
+    const struct gathered       *last = &b->entries[from + w->count - 1];
+    size_t                       prefix_size = prefix_size_of(b, from, from + w->count);
+    size_t size = sizeof(struct column_block) + b->found.count * sizeof(struct stored_column);
+    struct column_block header = {.layout = layout,
                                   .count = (uint16_t)w->count,
                                   .prefix_size = (uint16_t)prefix_size,
-                                  .field_count = (uint16_t)found->count};
+                                  .field_count = (uint16_t)b->found.count,
+                                  .entry_bytes = last->at + last->key_size + last->value_size -
+                                                 b->entries[from].at};
 
-    memset(buf_reserve(w->out, size), 0, size);
-    buf_advance(w->out, size);
-    buf_append(w->out, first.data, prefix_size);
+    add_zeros(w->out, size);
+    buf_append(w->out, key_at(b, from).data, prefix_size);
     header.keys = write_keys(w, from, prefix_size);
     header.times = write_times(w, from);
     header.heads = write_heads(w);
     memcpy(block_of(w), &header, sizeof header);
-    for (size_t i = 0; i < found->count; i++) {
-        struct stored_column c = write_field(w, &found->fields[i]);
-
-        block_of(w)->fields[i] = c;
-    }
-    buf_put_u64le(w->out, 0);
     return size + prefix_size;
 }
 
-/* Fills in the header fields that depend on the finished block. */
-static void complete(struct column_block *block, size_t entry_bytes)
+/* Returns false if the block is too large. */
+static bool end_block(struct writing *w)
 {
-    block->entry_bytes = (uint32_t)entry_bytes;
-    block->value_buffer_size = column_block_buffer_size(block);
+    struct column_block *block;
+
+    add_zeros(w->out, COLUMN_BLOCK_PADDING);
+    if (w->out->size > COLUMN_BLOCK_SIZE_MAX)
+        return false;
+    block = block_of(w);
     block->keys.least = (int64_t)string_head(column_string(block, &block->keys, 0));
     block->keys.greatest =
         (int64_t)string_head(column_string(block, &block->keys, block->count - 1u));
+    return true;
 }
 
 enum column_outcome column_builder_write(struct column_builder *b, size_t from, size_t to,
                                          struct buf *out)
 {
     struct writing w = {.builder = b, .count = to - from, .out = out};
-    size_t         entry_bytes = 0, fixed_size;
+    size_t         fixed_size;
 
-    ASSERT(from < to && to <= b->count && out->size == 0);
-    for (size_t row = 0; row < w.count; row++) {
-        b->values[row] = value_at(b, from + row);
-        entry_bytes += b->entries[from + row].key_size + b->values[row].size;
-    }
-    if (!row_fields_find(&b->found, b->values, w.count))
+    if (!find_fields(&w, from))
         return COLUMNS_MIXED;
-    fixed_size = write_block(&w, from);
-    b->bytes_target = MAX(b->size_target, MIN(b->size_target * entry_bytes / out->size,
-                                              SHRINKING_MAX * b->size_target));
-    if (out->size - fixed_size > w.count * ROW_SIZE_MAX)
+    if (b->found.count > COLUMN_BLOCK_FIELDS_MAX)
         return COLUMNS_WIDE;
-    if (out->size > COLUMN_BLOCK_SIZE_MAX)
+    fixed_size = begin_block(&w, from, COLUMN_BLOCK_LAYOUT);
+    for (size_t i = 0; i < b->found.count; i++) {
+        struct stored_column c = write_field(&w, &b->found.fields[i]);
+
+        block_of(&w)->fields[i] = c;
+    }
+    b->bytes_target =
+        MAX(b->size_target, MIN(b->size_target * block_of(&w)->entry_bytes / out->size,
+                                SHRINKING_MAX * b->size_target));
+    if (out->size - fixed_size > w.count * KNOB(WIDE_ROW_SIZE))
+        return COLUMNS_WIDE;
+    if (!end_block(&w))
         return COLUMNS_MIXED;
-    complete(block_of(&w), entry_bytes);
+    block_of(&w)->value_buffer_size = column_block_buffer_size(block_of(&w));
     return COLUMNS_WRITTEN;
+}
+
+/* ---- row groups ---- */
+
+enum { CHUNK_HEADER_SIZE = sizeof(struct column_block) + sizeof(struct stored_column) };
+
+static struct writing begin_chunk(struct column_builder *b, size_t count)
+{
+    buf_reset(&b->chunk);
+    add_zeros(&b->chunk, CHUNK_HEADER_SIZE);
+    return (struct writing){.builder = b, .count = count, .out = &b->chunk};
+}
+
+static slice end_chunk(struct writing *w, struct stored_column c)
+{
+    struct column_block *chunk;
+
+    add_zeros(w->out, COLUMN_BLOCK_PADDING);
+    chunk = block_of(w);
+    chunk->layout = CHUNK_LAYOUT;
+    chunk->count = (uint16_t)w->count;
+    chunk->field_count = 1;
+    chunk->fields[0] = c;
+    return buf_slice(w->out);
+}
+
+static bool is_worth_copying(const struct found_field *f, size_t count)
+{
+    size_t size = 0;
+
+    for (size_t row = 0; f->syntax == FIELD_SIZED && row < count; row++)
+        size += f->places[row].to - f->places[row].from;
+    return !KNOB_EXCEEDED(size / count, COPIED_FIELD_SIZE_MAX);
+}
+
+static void write_column_chunk(struct column_builder *b, struct column_block *group, size_t at,
+                               struct chunk_sink *sink)
+{
+    const struct found_field *f = &b->found.fields[at];
+    struct stored_column      c = {.encoding = COLUMN_UNCOPIED};
+    slice                     content = SLICE_EMPTY;
+
+    if (is_worth_copying(f, group->count)) {
+        struct writing w = begin_chunk(b, group->count);
+
+        c = write_field(&w, f);
+        content = end_chunk(&w, c);
+    }
+    group->fields[at] = (struct stored_column){.least = c.least,
+                                               .greatest = c.greatest,
+                                               .number = f->number,
+                                               .syntax = (uint8_t)f->syntax,
+                                               .encoding = c.encoding,
+                                               .scale = c.scale,
+                                               .presence = c.presence != 0};
+    row_group_put_chunk(group, at, &(struct chunk_place){.handle = sink->put(sink, content)});
+}
+
+/* Returns the end of the row chunk that begins with the row `from`. */
+static unsigned row_chunk_end(const struct writing *w, unsigned from, size_t size_target)
+{
+    const slice *values = w->builder->values;
+    size_t       size = CHUNK_HEADER_SIZE + COLUMN_BLOCK_PADDING + 4 + values[from++].size;
+
+    while (from < w->count && (size += 2 + values[from].size) <= size_target)
+        from++;
+    return from;
+}
+
+static void write_row_chunks(const struct writing *w, struct chunk_sink *sink)
+{
+    struct chunk_place p = {.from = 0};
+
+    for (size_t at = block_of(w)->field_count; p.from < w->count; p.from = p.to) {
+        struct stored_column c = {.syntax = FIELD_SIZED, .encoding = COLUMN_STRINGS};
+        struct writing       chunk;
+
+        p.to = row_chunk_end(w, p.from, sink->row_chunk_size);
+        chunk = begin_chunk(w->builder, p.to - p.from);
+        write_strings(&chunk, w->builder->values + p.from, chunk.count, &c);
+        p.handle = sink->put(sink, end_chunk(&chunk, c));
+        row_group_put_chunk(block_of(w), at++, &p);
+    }
+}
+
+bool column_builder_write_group(struct column_builder *b, size_t from, size_t to,
+                                struct chunk_sink *sink, struct buf *out)
+{
+    struct writing w = {.builder = b, .count = to - from, .out = out};
+
+    if (!find_fields(&w, from))
+        return false;
+    (void)begin_block(&w, from, ROW_GROUP_LAYOUT);
+    block_of(&w)->directory = (uint16_t)out->size;
+    for (unsigned row = 0; row < w.count; row = row_chunk_end(&w, row, sink->row_chunk_size))
+        block_of(&w)->row_chunk_count++;
+    add_zeros(out, row_group_directory_size(block_of(&w)));
+    if (!end_block(&w))
+        return false;
+    for (size_t i = 0; i < b->found.count; i++)
+        write_column_chunk(b, block_of(&w), i, sink);
+    write_row_chunks(&w, sink);
+    return true;
 }

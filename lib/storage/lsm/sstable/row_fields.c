@@ -5,19 +5,21 @@
 
 enum {
     NO_FIELD = UINT16_MAX,
-    PASSES_PER_FIELD = 4, /* the search budget, in passes over all rows */
+    PASSES_PER_FIELD = 4,     /* the search budget, in passes over all rows */
+    SHORT_STEP_MAX = ' ' - 1, /* no printable character looks like such a step */
 };
 
 struct search {
     struct row_fields *found;
     const slice       *values;
     size_t             count;
-    size_t             steps; /* rows examined so far */
+    unsigned           step_max; /* between the numbers of a row's adjacent fields */
+    size_t             steps;    /* rows examined so far */
 };
 
 void row_fields_deinit(struct row_fields *f)
 {
-    for (size_t i = 0; i < ARRAY_LEN(f->fields); i++) {
+    for (size_t i = 0; i < ARRAY_LEN(f->fields) && f->fields[i].places != NULL; i++) {
         heap_free(f->fields[i].places);
         f->fields[i].places = NULL;
     }
@@ -40,7 +42,7 @@ static ALWAYS_INLINE bool take_shortest_varint(slice *s, uint64_t *out)
 }
 
 /* `rest` follows the field `number` of `value`. */
-static ALWAYS_INLINE bool take_step(slice value, slice rest, unsigned number, unsigned head,
+static ALWAYS_INLINE bool take_step(slice value, slice rest, unsigned number, unsigned step_max,
                                     struct field_place *place)
 {
     uint64_t step;
@@ -48,10 +50,10 @@ static ALWAYS_INLINE bool take_step(slice value, slice rest, unsigned number, un
     place->next = NO_FIELD;
     if (rest.size == 0)
         return true;
-    if (!take_shortest_varint(&rest, &step) || step == 0 || step > head - number)
+    if (!take_shortest_varint(&rest, &step) || step == 0 || step > step_max)
         return false;
-    place->at = (uint16_t)(value.size - rest.size);
-    place->next = (uint16_t)(number + step);
+    place->at = (uint32_t)(value.size - rest.size);
+    place->next = (uint32_t)(number + step);
     return true;
 }
 
@@ -61,7 +63,6 @@ static bool take_head(slice value, uint16_t *head, struct field_place *place)
     uint64_t number;
     size_t   size, shortest;
 
-    ASSERT(value.size <= ROW_FIELDS_VALUE_SIZE_MAX);
     if (!take_varint(&rest, &number) || number > COLUMN_HEAD_MAX)
         return false;
     size = value.size - rest.size;
@@ -71,7 +72,7 @@ static bool take_head(slice value, uint16_t *head, struct field_place *place)
         return false;
     if (rest.size == 0 || rest.data[0] != 0)
         return take_step(value, rest, 0, (unsigned)number, place);
-    *place = (struct field_place){.at = (uint16_t)(size + 1), .next = 0};
+    *place = (struct field_place){.at = (uint32_t)(size + 1), .next = 0};
     return true;
 }
 
@@ -100,7 +101,7 @@ static ALWAYS_INLINE size_t take_column(const struct search *s, const struct fie
                                         uint16_t *next)
 {
     struct field_place *places = f->places;
-    uint16_t            number = f->number, least = NO_FIELD;
+    unsigned            number = f->number, least = NO_FIELD, step_max = s->step_max;
     size_t              row = 0;
 
     for (size_t count = s->count; row < count; row++) {
@@ -111,15 +112,16 @@ static ALWAYS_INLINE size_t take_column(const struct search *s, const struct fie
             slice rest = slice_make(value.data + place.at, value.size - place.at);
 
             if (!take_field(syntax, &rest, &field) ||
-                !take_step(value, rest, number, s->found->heads[row] / 2u, &place))
+                !take_step(value, rest, number, MIN(s->found->heads[row] / 2u - number, step_max),
+                           &place))
                 break;
-            place.to = (uint16_t)(value.size - rest.size);
-            place.from = (uint16_t)(place.to - field.size);
+            place.to = (uint32_t)(value.size - rest.size);
+            place.from = (uint32_t)(place.to - field.size);
         }
         places[row] = place;
         least = MIN(least, place.next);
     }
-    *next = least;
+    *next = (uint16_t)least;
     return row;
 }
 
@@ -160,7 +162,7 @@ static bool search_fields(struct search *s, size_t steps_max)
     while (fields[depth].number != NO_FIELD) {
         if (s->steps > steps_max)
             return false;
-        if (depth == COLUMN_BLOCK_FIELDS_MAX || fields[depth].syntax > FIELD_TRIPLE) {
+        if (depth == ROW_GROUP_FIELDS_MAX || fields[depth].syntax > FIELD_TRIPLE) {
             if (depth == first)
                 return false;
             fields[--depth].syntax++;
@@ -174,19 +176,26 @@ static bool search_fields(struct search *s, size_t steps_max)
     return true;
 }
 
+/* In a row with many columns, a character of a string looks like a valid step, and the mistake
+ * shows only many fields later. So the first search allows only short steps. */
 bool row_fields_find(struct row_fields *f, const slice *values, size_t count)
 {
-    struct search s = {.found = f, .values = values, .count = count};
-    size_t        field_count = 1;
+    struct search s = {.found = f, .values = values, .count = count, .step_max = SHORT_STEP_MAX};
+    size_t        head_max = 1, steps_max;
 
     ASSERT(count <= COLUMN_BLOCK_ROWS_MAX);
     f->fields[0].number = NO_FIELD;
     for (size_t row = 0; row < count; row++) {
         if (!take_head(values[row], &f->heads[row], &f->starts[row]))
             return false;
-        f->fields[0].number = MIN(f->fields[0].number, f->starts[row].next);
-        field_count = MAX(field_count, f->heads[row] / 2u);
+        f->fields[0].number = (uint16_t)MIN((uint32_t)f->fields[0].number, f->starts[row].next);
+        head_max = MAX(head_max, f->heads[row] / 2u);
     }
-    field_count = MIN(field_count, (size_t)COLUMN_BLOCK_FIELDS_MAX);
-    return search_fields(&s, (PASSES_PER_FIELD * field_count + 1) * (count + FIELD_SYNTAXES));
+    steps_max = (PASSES_PER_FIELD * MIN(head_max, (size_t)ROW_GROUP_FIELDS_MAX) + 1) *
+                (count + FIELD_SYNTAXES);
+    if (search_fields(&s, steps_max))
+        return true;
+    s.step_max = COLUMN_HEAD_MAX;
+    s.steps = 0;
+    return head_max > SHORT_STEP_MAX && search_fields(&s, steps_max);
 }

@@ -10,12 +10,10 @@
 
 #include "storage/columns.h"
 
-enum { ROW_FIELDS_VALUE_SIZE_MAX = 2048 };
-
 /* The position of one field in one row. */
 struct field_place {
-    uint16_t from, to; /* the field without its length prefix; `to` is 0 if it is absent */
-    uint16_t at, next; /* offset and number of the row's next field */
+    uint32_t from, to; /* the field without its length prefix; `to` is 0 if it is absent */
+    uint32_t at, next; /* offset and number of the row's next field */
 };
 
 struct found_field {
@@ -29,7 +27,7 @@ struct row_fields {
     size_t             count;                        /* of fields that some row has */
     uint16_t           heads[COLUMN_BLOCK_ROWS_MAX]; /* as in struct column_block */
     struct field_place starts[COLUMN_BLOCK_ROWS_MAX];
-    struct found_field fields[COLUMN_BLOCK_FIELDS_MAX + 1];
+    struct found_field fields[ROW_GROUP_FIELDS_MAX + 1];
 };
 
 void row_fields_deinit(struct row_fields *f);

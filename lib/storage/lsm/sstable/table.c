@@ -166,6 +166,8 @@ static status prepare(struct block *b, int kind)
 {
     if (kind >= 0)
         return block_load(b, (unsigned)kind);
+    if (kind == LSM_TABLE_CHUNK)
+        return block_load_chunk(b);
     TRY_RETURN(block_check_whole(b));
     return kind == LSM_TABLE_FILTER ? bloom_check(block_raw(b)) : STATUS_OK;
 }
@@ -174,6 +176,7 @@ static status load_block(struct lsm_table *t, const struct block_handle *h, int 
                          struct readahead_buffer *ahead, struct block **out)
 {
     uint32_t raw_size_max = kind == LSM_TABLE_VALUE    ? BLOCK_VALUE_SIZE_MAX
+                            : kind == LSM_TABLE_CHUNK  ? CHUNK_SIZE_MAX
                             : kind == LSM_TABLE_FILTER ? BLOOM_SIZE_MAX
                                                        : BLOCK_SIZE_MAX;
     status   st;
@@ -231,6 +234,32 @@ status table_get_block(struct lsm_table *t, const struct block_handle *h, int ki
     TRY_RETURN(load_block(t, h, kind, ahead, &b));
     *out = cache_wrap(t->cache, b);
     return STATUS_OK;
+}
+
+status table_get_chunk(struct lsm_table *t, const struct chunk_place *p, bool fill,
+                       struct readahead_buffer *ahead, struct cached **out)
+{
+    struct cached *chunk;
+    status         st;
+
+    *out = NULL;
+    TRY_RETURN(table_get_block(t, &p->handle, LSM_TABLE_CHUNK, fill, ahead, &chunk));
+    st = chunk_check_place(chunk->block, p);
+    if (!st_ok(st)) {
+        cache_release(chunk);
+        return table_damaged(t, p->handle.offset, st);
+    }
+    *out = chunk;
+    return STATUS_OK;
+}
+
+status lsm_table_column_chunk(struct lsm_table *t, const struct column_block *group, size_t field,
+                              struct cached **out)
+{
+    struct chunk_place p = row_group_chunk(group, field);
+
+    ASSERT(p.field != NULL && p.field->encoding != COLUMN_UNCOPIED);
+    return table_get_chunk(t, &p, true, NULL, out);
 }
 
 /* ---- opening ---- */
@@ -496,6 +525,7 @@ static status take_entry(struct lsm_table *t, struct cached *data, unsigned pos,
     out->found = true;
     out->pinned = data;
     out->pos = pos;
+    out->table = t;
     if (data->block->has_columns)
         return STATUS_OK;
     out->entry.kind = block_kind(page_info(block_page(data->block), pos));
@@ -556,14 +586,28 @@ status lsm_table_get(struct lsm_table *t, slice key, uint64_t hash, hlc_ts ts,
     return st;
 }
 
-void lsm_table_value_load(struct lsm_table_value *v, struct buf *scratch)
+/* Pins the row chunk instead of the group. */
+static status load_from_group(struct lsm_table_value *v)
+{
+    struct chunk_place p = row_group_find_row(block_columns(v->pinned->block), v->pos);
+
+    lsm_table_value_release(v);
+    TRY_RETURN(table_get_chunk(v->table, &p, true, NULL, &v->pinned));
+    v->entry.value = chunk_value(v->pinned->block, &p, v->pos);
+    return STATUS_OK;
+}
+
+status lsm_table_value_load(struct lsm_table_value *v, struct buf *scratch)
 {
     const struct block *b = v->pinned->block;
 
     if (!b->has_columns)
-        return;
+        return STATUS_OK;
+    if (b->is_group)
+        return load_from_group(v);
     column_block_prefetch(block_columns(b), v->pos);
     v->entry.value = block_rebuild_value(b, v->pos, scratch);
+    return STATUS_OK;
 }
 
 void lsm_table_value_release(struct lsm_table_value *v)

@@ -50,19 +50,25 @@ const struct lsm_clear        *lsm_table_clears(const struct lsm_table *t, size_
 
 /* The result of lsm_table_get(). The caller releases it. */
 struct lsm_table_value {
-    bool             found;
-    struct lsm_entry entry; /* the key is the caller's; the rest points into `pinned` */
-    struct cached   *pinned;
-    unsigned         pos; /* in that block */
+    bool              found;
+    struct lsm_entry  entry; /* the key is the caller's; the rest points into `pinned` */
+    struct cached    *pinned;
+    unsigned          pos; /* in that block */
+    struct lsm_table *table;
 };
 
 /* Finds the newest entry of any kind for the internal key `key` at or below `ts`. `hash` is
  * bloom_hash(key). The value is valid after lsm_table_value_load(). */
 status MAY_YIELD lsm_table_get(struct lsm_table *t, slice key, uint64_t hash, hlc_ts ts,
                                struct lsm_table_value *out) MUST_CHECK;
-/* Loads the value of a found entry. A value from a column block is reassembled in *scratch. */
-void             lsm_table_value_load(struct lsm_table_value *v, struct buf *scratch);
+/* Loads the value of a found entry, once. A value from a column block is reassembled in *scratch.
+ * After an error the entry is released. */
+status MAY_YIELD lsm_table_value_load(struct lsm_table_value *v, struct buf *scratch) MUST_CHECK;
 void             lsm_table_value_release(struct lsm_table_value *v);
+
+/* Gets a column chunk of one of the table's row groups. The caller releases *out. */
+status MAY_YIELD lsm_table_column_chunk(struct lsm_table *t, const struct column_block *group,
+                                        size_t field, struct cached **out) MUST_CHECK;
 
 /* ---- estimates from the index: table_sizes.c; spans must have an end ---- */
 
@@ -130,7 +136,7 @@ void             lsm_table_chunk_free(struct lsm_table_chunk *p);
 /* ---- for table_walk.c ---- */
 
 /* Block kinds other than index levels, which start at 0 for data blocks. */
-enum { LSM_TABLE_FILTER = -1, LSM_TABLE_VALUE = -2 };
+enum { LSM_TABLE_FILTER = -1, LSM_TABLE_VALUE = -2, LSM_TABLE_CHUNK = -3 };
 
 /* Reads and validates a block of this kind, bypassing the cache. On success the caller must
  * heap_free() *out. A CORRUPT error includes the location. */

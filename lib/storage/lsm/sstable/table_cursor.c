@@ -157,7 +157,9 @@ static status path_seek(struct path *p, slice key, hlc_ts ts)
 struct table_cursor {
     struct lsm_cursor base;
     struct path       path;
-    struct cached    *value;      /* the entry's out-of-line value, once loaded */
+    struct cached    *value; /* the entry's out-of-line value, once loaded */
+    struct cached    *rows;  /* the last row chunk, which may serve the next entries too */
+    uint64_t          rows_offset;
     bool              has_jumped; /* since it last loaded a value */
 };
 
@@ -184,11 +186,29 @@ static status show(struct table_cursor *c, status moved)
     return STATUS_OK;
 }
 
+static status load_from_group(struct table_cursor *c, const struct block_cursor *at)
+{
+    struct chunk_place p = row_group_find_row(block_columns(at->block), at->pos);
+
+    if (c->rows == NULL || p.handle.offset != c->rows_offset) {
+        cache_release(c->rows);
+        c->base.valid = false;
+        TRY_RETURN(table_get_chunk(c->path.t, &p, c->path.fill, &c->path.ahead, &c->rows));
+        c->rows_offset = p.handle.offset;
+        c->base.valid = true;
+    }
+    TRY_RETURN(chunk_check_place(c->rows->block, &p));
+    c->base.entry.value = chunk_value(c->rows->block, &p, at->pos);
+    return STATUS_OK;
+}
+
 static status cursor_load(struct lsm_cursor *base)
 {
     struct table_cursor *c = cursor_of(base);
     struct block_cursor *at = &c->path.levels[0].at;
 
+    if (at->block->is_group)
+        return load_from_group(c, at);
     if (at->block->has_columns) {
         if (c->has_jumped)
             column_block_prefetch(block_columns(at->block), at->pos);
@@ -212,7 +232,7 @@ static struct cached *cursor_block(struct lsm_cursor *base)
     const struct table_cursor *c = cursor_of(base);
 
     if (c->path.levels[0].at.block->has_columns)
-        return NULL;
+        return c->path.levels[0].at.block->is_group ? c->rows : NULL;
     return c->value != NULL ? c->value : c->path.levels[0].pinned;
 }
 
@@ -239,14 +259,19 @@ static void cursor_take(struct lsm_cursor *base, struct block_slice_request *r)
     bool                       is_equal;
 
     if (!at->block->has_columns) {
-        r->must_stay = c->path.t->footer.has_columns;
+        r->why = (struct no_slice){.has_columns = c->path.t->footer.has_columns,
+                                   .is_grouped = c->path.t->footer.is_grouped};
+        return;
+    }
+    if (at->block->is_group && !r->only_skips && b != r->open_group) {
+        r->why = (struct no_slice){true, true, c->path.t, c->path.levels[0].pinned};
         return;
     }
     to = MIN(column_block_find_near(b, r->end, 0, from, &is_equal), from + r->count_max);
     to = end_in_time(c->path.t, b, from, MAX(to, from), r);
     if (to == from)
         return;
-    r->block_slice = (struct block_slice){b, (uint16_t)from, (uint16_t)to};
+    r->block_slice = (struct block_slice){.block = b, .from = (uint16_t)from, .to = (uint16_t)to};
     r->pinned = c->path.levels[0].pinned;
     r->least_ts =
         c->path.t->seal.global_ts != 0 ? c->path.t->seal.global_ts : (hlc_ts)b->times.least;
@@ -310,6 +335,7 @@ static void cursor_close(struct lsm_cursor *base)
     struct table_cursor *c = cursor_of(base);
 
     cache_release(c->value);
+    cache_release(c->rows);
     path_deinit(&c->path);
     heap_free(c);
 }

@@ -218,14 +218,6 @@ status block_decompress(struct block_codec *c, slice compressed, struct block *b
     return STATUS_OK;
 }
 
-status block_check_whole(const struct block *b)
-{
-    return b->content_size == b->raw_size
-               ? STATUS_OK
-               : status_new(ST_CORRUPT, "block has %u bytes, expected %u", b->content_size,
-                            b->raw_size);
-}
-
 /* Decrypts the content and the compression byte that follows it. */
 static status decrypt(struct block_codec *c, const struct table_seal *seal, uint64_t offset,
                       slice stored, slice *out)
@@ -293,6 +285,16 @@ status block_handle_check(const struct block_handle *h, uint64_t file_size, uint
 /* ---- footer ---- */
 
 enum { FOOTER_CHECKSUM_AT = TABLE_FOOTER_SIZE - 8, FOOTER_HISTORY_AT = 72 };
+enum { FLAG_ENCRYPTED = 1, FLAG_GROUPED = 2 };
+
+uint32_t table_footer_version(const struct table_footer *f)
+{
+    if (f->has_columns)
+        return f->has_groups ? TABLE_VERSION_GROUPS : TABLE_VERSION_COLUMNS;
+    if (f->has_parts)
+        return TABLE_VERSION_PARTS;
+    return f->seal.key_id != 0 ? TABLE_VERSION_ENCRYPTED : TABLE_VERSION;
+}
 
 size_t table_footer_size(const struct table_footer *f)
 {
@@ -314,13 +316,13 @@ static void put_footer(struct buf *b, const struct table_footer *f)
     size_t at = b->size;
 
     buf_append(b, footer_magic, sizeof footer_magic);
+    buf_put_u32le(b, table_footer_version(f));
     if (f->has_parts) {
-        buf_put_u32le(b, f->has_columns ? TABLE_VERSION_COLUMNS : TABLE_VERSION_PARTS);
         buf_put_u8(b, (uint8_t)f->index_level);
         buf_put_u8(b, (uint8_t)f->history_level);
-        buf_put_u16le(b, f->seal.key_id != 0);
+        buf_put_u16le(b, (f->seal.key_id != 0 ? FLAG_ENCRYPTED : 0) |
+                             (f->is_grouped ? FLAG_GROUPED : 0));
     } else {
-        buf_put_u32le(b, f->seal.key_id != 0 ? TABLE_VERSION_ENCRYPTED : TABLE_VERSION);
         buf_put_u32le(b, f->index_level);
     }
     buf_put_u64le(b, f->number);
@@ -413,30 +415,33 @@ status table_footer_take(slice bytes, uint64_t number, uint64_t file_size, struc
         return status_new(ST_CORRUPT, "the file does not end like a table");
     if (get_u64le(p + FOOTER_CHECKSUM_AT) != XXH3_64bits(p, FOOTER_CHECKSUM_AT))
         return status_new(ST_CORRUPT, "checksum mismatch in the footer");
-    if (get_u32le(p + 8) == 0 || get_u32le(p + 8) > TABLE_VERSION_COLUMNS)
+    if (get_u32le(p + 8) == 0 || get_u32le(p + 8) > TABLE_VERSION_GROUPS)
         return status_new(ST_FEATURE_NOT_SUPPORTED,
                           "the table is of version %u, this program knows version %d",
-                          get_u32le(p + 8), TABLE_VERSION_COLUMNS);
+                          get_u32le(p + 8), TABLE_VERSION_GROUPS);
     *out = (struct table_footer){.index_level = get_u32le(p + 12),
                                  .number = get_u64le(p + 16),
                                  .index = block_handle_get(p + 24),
                                  .clears = block_handle_get(p + 40),
                                  .properties = block_handle_get(p + 56),
                                  .has_parts = get_u32le(p + 8) >= TABLE_VERSION_PARTS,
-                                 .has_columns = get_u32le(p + 8) == TABLE_VERSION_COLUMNS,
+                                 .has_columns = get_u32le(p + 8) >= TABLE_VERSION_COLUMNS,
+                                 .has_groups = get_u32le(p + 8) >= TABLE_VERSION_GROUPS,
                                  .history = block_handle_get(p + FOOTER_HISTORY_AT)};
     is_encrypted = get_u32le(p + 8) == TABLE_VERSION_ENCRYPTED;
     if (out->has_parts) {
         out->index_level = (uint8_t)p[12];
         out->history_level = (uint8_t)p[13];
-        is_encrypted = get_u16le(p + 14) == 1;
+        is_encrypted = (get_u16le(p + 14) & FLAG_ENCRYPTED) != 0;
+        out->is_grouped = (get_u16le(p + 14) & FLAG_GROUPED) != 0;
     }
     if (out->number != number)
         return status_new(ST_CORRUPT, "the file is table %llu, not %llu",
                           (unsigned long long)out->number, (unsigned long long)number);
     if (is_encrypted)
         TRY_RETURN(take_seal(bytes, &out->seal));
-    if (out->has_parts ? get_u16le(p + 14) > 1 : !handle_is_zero(&out->history))
+    if (out->has_parts ? get_u16le(p + 14) > (FLAG_ENCRYPTED | (out->has_groups ? FLAG_GROUPED : 0))
+                       : !handle_is_zero(&out->history))
         return status_new(ST_CORRUPT, "the footer has unexpected bytes");
     return check_footer(out, file_size);
 }

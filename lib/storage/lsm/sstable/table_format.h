@@ -21,7 +21,8 @@
  * data block directly follows its value blocks.
  *
  * In a table of version 4, the data blocks of the newest part are column blocks wherever their
- * entries allow it. */
+ * entries allow it. From version 5, they may also be the headers of row groups (row_group.h), whose
+ * chunks count as value blocks. */
 #ifndef LINERA_STORAGE_LSM_SSTABLE_TABLE_FORMAT_H
 #define LINERA_STORAGE_LSM_SSTABLE_TABLE_FORMAT_H
 
@@ -34,6 +35,7 @@ enum {
     TABLE_VERSION_ENCRYPTED = 2, /* the same, encrypted */
     TABLE_VERSION_PARTS = 3,     /* with a history part, encrypted or not */
     TABLE_VERSION_COLUMNS = 4,   /* the same, with column blocks */
+    TABLE_VERSION_GROUPS = 5,    /* the same, with row groups */
     TABLE_FOOTER_SIZE = 96,
     TABLE_SEAL_SIZE = FILE_SEAL_SIZE + CIPHER_TAG_SIZE, /* precedes the footer if encrypted */
     TABLE_FOOTER_SIZE_MAX = TABLE_FOOTER_SIZE + TABLE_SEAL_SIZE,
@@ -92,9 +94,6 @@ status block_decompress(struct block_codec *c, slice compressed, struct block *b
 /* As block_seal(), for a result of block_unseal(). */
 void   block_reseal(const struct table_seal *seal, uint64_t offset, slice compressed,
                     uint32_t raw_size, struct buf *file, struct block_handle *out);
-/* For blocks that do not go through block_load(): returns CORRUPT unless the content has the size
- * given by the handle. */
-status block_check_whole(const struct block *b) MUST_CHECK;
 
 /* Returns CORRUPT unless the block lies before the footer of a file of this size, and its raw size
  * is at most `raw_size_max`. Call it before allocating memory for the block. */
@@ -111,14 +110,17 @@ struct table_footer {
     bool     has_parts; /* from version 3 on; the two fields above describe the newest part ... */
     uint32_t history_level; /* ... and these the history part */
     struct block_handle history;
-    bool                has_columns; /* version 4 */
+    bool                has_columns; /* from version 4 on */
+    bool                has_groups;  /* version 5 */
+    bool                is_grouped;  /* a rewrite would put no further rows into row groups */
     struct block_handle clears;      /* zeros when there are none */
     struct block_handle properties;
     struct file_seal    seal; /* identifies the table's key; key_id 0: not encrypted */
 };
 
+uint32_t table_footer_version(const struct table_footer *f);
 /* `cipher` is the table's; NULL when f->seal.key_id is 0. */
-void   table_footer_put(struct buf *b, const struct table_footer *f, const struct cipher *cipher);
+void     table_footer_put(struct buf *b, const struct table_footer *f, const struct cipher *cipher);
 /* Decodes the footer of the file `number`, which has `file_size` bytes. `bytes` are its last
  * TABLE_FOOTER_SIZE_MAX bytes, or the whole file if it is shorter. Validates everything but the
  * tag, so on success every handle lies within the file. CORRUPT: it is damaged.

@@ -3,6 +3,7 @@
 #ifndef LINERA_STORAGE_LSM_SSTABLE_TABLE_INTERNAL_H
 #define LINERA_STORAGE_LSM_SSTABLE_TABLE_INTERNAL_H
 
+#include "storage/lsm/sstable/row_group.h"
 #include "storage/lsm/sstable/table.h"
 
 struct table_index {
@@ -46,10 +47,13 @@ struct readahead_buffer {
 };
 
 /* Gets the block at `h` from the cache or the file, and caches it if `fill` is set. `kind` is its
- * level, LSM_TABLE_VALUE or LSM_TABLE_FILTER. `ahead` may be NULL. The caller releases *out. */
+ * level or one of the kinds in table.h. `ahead` may be NULL. The caller releases *out. */
 status MAY_YIELD table_get_block(struct lsm_table *t, const struct block_handle *h, int kind,
                                  bool fill, struct readahead_buffer *ahead, struct cached **out)
     MUST_CHECK;
+/* The same for a chunk, which is also checked against its group. *out is NULL after an error. */
+status MAY_YIELD table_get_chunk(struct lsm_table *t, const struct chunk_place *p, bool fill,
+                                 struct readahead_buffer *ahead, struct cached **out) MUST_CHECK;
 /* Reads the raw bytes [offset, offset + size) of the file. */
 status MAY_YIELD table_read_stored(struct lsm_table *t, void *stored, size_t size, uint64_t offset)
     MUST_CHECK;

@@ -110,6 +110,18 @@ static void narrow_summary(const struct block *b, uint32_t block_size, slice sta
     }
 }
 
+/* The rows of a group count as equally large. */
+static void narrow_group(const struct block *b, slice start, slice end, struct block_summary *s)
+{
+    const struct column_block *g = block_columns(b);
+    bool                       is_equal;
+    size_t                     from = start.size > 0 ? column_block_find(g, start, &is_equal) : 0;
+    size_t                     to = end.size > 0 ? column_block_find(g, end, &is_equal) : g->count;
+
+    s->values = to - MIN(from, to);
+    s->size = s->size * s->values / g->count;
+}
+
 /* `start` and `end` are the bounds that fall into the child. A child with `end` has its separator
  * outside the span. So it counts only if it can be split. */
 static status add_child(struct tally *k, const struct block *index, unsigned pos, slice start,
@@ -127,10 +139,11 @@ static status add_child(struct tally *k, const struct block *index, unsigned pos
 
         if (status_code(st) != ST_CORRUPT) { /* a damaged span must still have a size */
             TRY_RETURN(st);
-            if (!data->block->has_columns) {
+            if (data->block->is_group)
+                narrow_group(data->block, start, end, &s);
+            else if (!data->block->has_columns)
                 narrow_summary(data->block, h.size, start, end, &s);
-                counts = true;
-            }
+            counts |= data->block->is_group || !data->block->has_columns;
             cache_release(data);
         }
         st_clear(st);

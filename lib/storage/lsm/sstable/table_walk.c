@@ -4,6 +4,7 @@
 
 #include "base/sort.h"
 #include "storage/lsm/sstable/bloom.h"
+#include "storage/lsm/sstable/row_group.h"
 
 /* Where a block lies. */
 struct extent {
@@ -41,7 +42,8 @@ struct walk {
 
 const char *table_block_kind_name(enum table_block_kind kind)
 {
-    static const char *const names[] = {"data", "value", "filter", "index", "clears", "properties"};
+    static const char *const names[] = {"data",  "value",  "column",    "filter",
+                                        "index", "clears", "properties"};
 
     return names[kind];
 }
@@ -187,21 +189,43 @@ static status check_entry(struct walk *w, const struct lsm_entry *e, uint64_t of
     return STATUS_OK;
 }
 
-/* Reads an out-of-line value into *value_block, which is NULL if it was not read. */
+/* Reads a value block or a chunk into *out, which is NULL if it was not read. */
+static status read_value_block(struct walk *w, const struct block_handle *h, int kind,
+                               const struct span *s, struct block **out)
+{
+    w->seen.value_blocks++;
+    w->summary.size += h->size;
+    w->seen.data_size += h->size;
+    *out = NULL;
+    return w->o->skip_values ? note_extent(w, h) : read_block(w, h, kind, s, out);
+}
+
 static status read_value(struct walk *w, const struct lsm_entry *e, const struct block_handle *h,
                          struct block **value_block)
 {
     struct span s = {.low = {.key = e->key}, .high = {.key = e->key}};
 
-    w->seen.value_blocks++;
-    w->summary.size += h->size;
-    w->seen.data_size += h->size;
-    *value_block = NULL;
-    if (w->o->skip_values)
-        TRY_RETURN(note_extent(w, h));
-    else
-        TRY_RETURN(read_block(w, h, LSM_TABLE_VALUE, &s, value_block));
+    TRY_RETURN(read_value_block(w, h, LSM_TABLE_VALUE, &s, value_block));
     return show_block(w, TABLE_BLOCK_VALUE, 0, h, 0, &s);
+}
+
+/* Replaces *chunk, which the caller frees even after an error. */
+static status read_chunk(struct walk *w, const struct chunk_place *p, const struct span *s,
+                         struct block **chunk)
+{
+    status st;
+
+    heap_free(*chunk);
+    TRY_RETURN(read_value_block(w, &p->handle, LSM_TABLE_CHUNK, s, chunk));
+    st = *chunk != NULL ? chunk_check_place(*chunk, p) : STATUS_OK;
+    if (!st_ok(st)) {
+        st_clear(st);
+        heap_free(*chunk);
+        *chunk = NULL;
+        TRY_RETURN(report_block(w, p->handle.offset, s, "a chunk does not match its row group"));
+    }
+    return show_block(w, p->field != NULL ? TABLE_BLOCK_COLUMN : TABLE_BLOCK_VALUE, 0, &p->handle,
+                      p->to - p->from, s);
 }
 
 static status show_entry(struct walk *w, const struct lsm_entry *e, uint64_t value_size)
@@ -233,6 +257,32 @@ static status walk_entry(struct walk *w, const struct block_cursor *c, uint64_t 
     return st;
 }
 
+/* The size of values that were not read is known only as the group's total. */
+static status walk_group(struct walk *w, struct block_cursor *c, uint64_t offset,
+                         const struct span *s)
+{
+    const struct column_block *g = block_columns(c->block);
+    uint64_t                   key_size = w->seen.raw_key_size, value_size = w->seen.raw_value_size;
+    struct block              *chunk = NULL;
+    status                     st = STATUS_OK;
+
+    for (size_t i = 0; st_ok(st) && i < row_group_chunk_count(g); i++) {
+        struct chunk_place p = row_group_chunk(g, i);
+
+        if (p.handle.size > 0)
+            st = read_chunk(w, &p, s, &chunk);
+        for (unsigned pos = p.from; st_ok(st) && p.field == NULL && pos < p.to; pos++) {
+            block_cursor_move(c, pos);
+            c->entry.value = chunk != NULL ? chunk_value(chunk, &p, pos) : SLICE_EMPTY;
+            st = walk_entry(w, c, offset, s);
+        }
+    }
+    heap_free(chunk);
+    if (w->o->skip_values)
+        w->seen.raw_value_size = value_size + g->entry_bytes - (w->seen.raw_key_size - key_size);
+    return st;
+}
+
 static status show_data_block(const struct walk *w, const struct block_handle *h,
                               const struct block *b, const struct span *s)
 {
@@ -242,7 +292,8 @@ static status show_data_block(const struct walk *w, const struct block_handle *h
                                       .count = block_count(b),
                                       .least = s->low.key,
                                       .greatest = s->high.key,
-                                      .has_columns = b->has_columns};
+                                      .has_columns = b->has_columns,
+                                      .is_group = b->is_group};
 
     return w->o->block != NULL ? w->o->block(w->o->ctx, &shown) : STATUS_OK;
 }
@@ -266,7 +317,11 @@ static status walk_data(struct walk *w, const struct block_handle *h, const stru
     if (st_ok(st) && b->has_columns &&
         (!lsm_table_footer(w->t)->has_columns || w->part != TABLE_NEWEST))
         st = report_block(w, h->offset, s, "this part of the table cannot have column blocks");
-    for (block_cursor_first(&c); st_ok(st) && c.valid; block_cursor_next(&c)) {
+    if (st_ok(st) && b->is_group && !lsm_table_footer(w->t)->has_groups)
+        st = report_block(w, h->offset, s, "this version of the table cannot have row groups");
+    if (st_ok(st) && b->is_group)
+        st = walk_group(w, &c, h->offset, s);
+    for (block_cursor_first(&c); st_ok(st) && c.valid && !b->is_group; block_cursor_next(&c)) {
         block_cursor_load(&c);
         st = walk_entry(w, &c, h->offset, s);
     }

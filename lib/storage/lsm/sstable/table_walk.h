@@ -19,7 +19,8 @@ struct table_fault {
 
 enum table_block_kind {
     TABLE_BLOCK_DATA,
-    TABLE_BLOCK_VALUE,
+    TABLE_BLOCK_VALUE,  /* also a row chunk */
+    TABLE_BLOCK_COLUMN, /* a column chunk */
     TABLE_BLOCK_FILTER,
     TABLE_BLOCK_INDEX,
     TABLE_BLOCK_CLEARS,
@@ -33,9 +34,9 @@ struct table_block {
     unsigned              level; /* of an index block, from 1 */
     enum table_part       part;  /* not for range tombstones and properties */
     struct block_handle   handle;
-    uint64_t              count;           /* of entries, in data and index blocks */
-    slice                 least, greatest; /* as in struct table_fault */
-    bool                  has_columns;     /* for a readable data block */
+    uint64_t              count;                 /* of entries, in data and index blocks */
+    slice                 least, greatest;       /* as in struct table_fault */
+    bool                  has_columns, is_group; /* for a readable data block */
 };
 
 /* Options and callbacks of a walk. The arguments of a callback are borrowed for the call. An error
@@ -44,7 +45,7 @@ struct table_walk {
     /* Internal keys; empty means unbounded. With bounds, only blocks that may overlap [start, end)
      * are read, and totals are not compared. */
     slice start, end;
-    bool  skip_values; /* do not read value blocks */
+    bool  skip_values; /* do not read value blocks and chunks */
     void *ctx;
     status MAY_YIELD (*fault)(void *ctx, const struct table_fault *f);
     /* Either may be NULL. A block comes after its ancestors, entries come in order, and the newest

@@ -8,6 +8,8 @@ enum {
     PROPERTIES_SIZE_USUAL = 256,
     COLUMN_BLOCK_FACTOR = 4,
     SPLITS_MAX = 3, /* recursion depth when splitting buffered entries */
+    GROUP_SPLITS_MAX = 12,
+    WIDE_RUNS = 15, /* of rows, that are assumed to be too wide after one that was */
 };
 
 /* A finished index block of level 1, waiting for the end of the table: its content is in
@@ -49,7 +51,12 @@ struct table_writer {
     struct buf              out;
     uint64_t                offset; /* file offset of the next block */
     struct part             parts[TABLE_PARTS];
-    struct column_builder  *gathered;         /* buffered for a column block; NULL: no columns */
+    struct column_builder  *gathered; /* buffered for a column block; NULL: no columns */
+    struct chunk_sink       sink;
+    bool                    are_scanned;      /* the next entries */
+    bool                    may_group;        /* a buffered entry is scanned */
+    bool                    has_ungrouped;    /* wide rows that were not scanned */
+    unsigned                wide_runs;        /* that are left */
     struct buf              stripe;           /* history that is in no block yet */
     bool                    is_key_in_stripe; /* the last key has an entry there */
     bool                    is_key_buried;
@@ -110,6 +117,8 @@ static void part_deinit(struct part *p)
     X(columns)                                                                                     \
     X(stripe) X(raw) X(key) X(child) X(first_key) X(last_key) X(clears) X(first_start) X(last_end)
 
+static struct block_handle put_chunk(struct chunk_sink *sink, slice content);
+
 struct table_writer *table_writer_new(const struct table_options *options)
 {
     struct table_writer *w = heap_must_alloc(NULL, 1, sizeof *w);
@@ -128,6 +137,7 @@ struct table_writer *table_writer_new(const struct table_options *options)
     if (options->column_rows_least > 0)
         w->gathered = column_builder_new(
             MIN(COLUMN_BLOCK_FACTOR * w->options.block_size, (uint32_t)BLOCK_SIZE_TARGET_MAX));
+    w->sink = (struct chunk_sink){put_chunk, w->options.block_size};
     w->properties =
         (struct table_properties){.ts_min = UINT64_MAX, .created_us = options->created_us};
 #define INIT(name) buf_init(&w->name, NULL);
@@ -293,14 +303,21 @@ static uint32_t info_of(const struct lsm_entry *e)
     return (uint32_t)e->value.size | (e->value.size > BLOCK_INLINE_MAX ? PAGE_OUT_OF_LINE : 0);
 }
 
-/* Writes an out-of-line value, and leaves its handle, the entry's payload, in w->child. */
-static slice write_value(struct table_writer *w, struct part *p, slice value)
+static struct block_handle write_value_block(struct table_writer *w, struct part *p, slice content)
 {
     struct block_handle h;
 
-    seal(w, value, &h);
+    seal(w, content, &h);
     p->summaries[0].size += h.size;
     w->properties.value_blocks++;
+    return h;
+}
+
+/* Writes an out-of-line value, and leaves its handle, the entry's payload, in w->child. */
+static slice write_value(struct table_writer *w, struct part *p, slice value)
+{
+    struct block_handle h = write_value_block(w, p, value);
+
     buf_reset(&w->child);
     block_handle_put(&w->child, &h);
     return buf_slice(&w->child);
@@ -335,23 +352,66 @@ static void part_add(struct table_writer *w, struct part *p, const struct lsm_en
                       is_large ? write_value(w, p, e->value) : e->value);
 }
 
-/* ---- column blocks ---- */
+/* ---- column blocks and row groups ---- */
 
-/* Writes the buffered entries [from, to) as a column block. `next` is the following key, or NULL if
- * it is unknown. */
-static enum column_outcome write_columns(struct table_writer *w, size_t from, size_t to,
-                                         const slice *next)
+static struct block_handle put_chunk(struct chunk_sink *sink, slice content)
 {
-    struct part        *p = &w->parts[TABLE_NEWEST];
-    struct lsm_entry    e = column_builder_entry(w->gathered, from);
+    struct table_writer *w = CONTAINER_OF(sink, struct table_writer, sink);
+    struct part         *p = &w->parts[TABLE_NEWEST];
+
+    if (p->blocks[0].count > 0) /* nothing may come between a data block and its value blocks */
+        finish_data_block(w, p, NULL);
+    return content.size > 0 ? write_value_block(w, p, content)
+                            : (struct block_handle){.offset = w->offset};
+}
+
+/* Encoding wide rows only to discard the result would take much of the time of a load. */
+static enum column_outcome encode_block(struct table_writer *w, size_t from, size_t to,
+                                        bool is_wide)
+{
     enum column_outcome outcome;
 
-    buf_reset(&w->columns);
+    if (is_wide && (w->may_group || w->wide_runs > 0)) {
+        w->wide_runs -= w->wide_runs > 0;
+        return COLUMNS_WIDE;
+    }
     outcome = column_builder_write(w->gathered, from, to, &w->columns);
-    if (outcome != COLUMNS_WRITTEN)
-        return outcome;
-    if (w->options.bars_field_zero && column_block_field_zero((void *)w->columns.data) != NULL)
+    w->wide_runs = outcome == COLUMNS_WIDE ? WIDE_RUNS : 0;
+    if (outcome == COLUMNS_WRITTEN && w->options.bars_field_zero &&
+        column_block_field_zero((void *)w->columns.data) != NULL)
         return COLUMNS_MIXED;
+    return outcome;
+}
+
+/* Encodes the buffered entries [from, to) in w->columns. A few entries are worth a row group if
+ * they are large. */
+static enum column_outcome encode_gathered(struct table_writer *w, size_t from, size_t to)
+{
+    bool                is_wide = column_builder_is_wide(w->gathered, from, to);
+    enum column_outcome outcome = COLUMNS_WIDE;
+
+    buf_reset(&w->columns);
+    if (to - from >= w->options.column_rows_least)
+        outcome = encode_block(w, from, to, is_wide);
+    else if (!is_wide)
+        return COLUMNS_FEW;
+    if (outcome != COLUMNS_WIDE || !w->may_group) {
+        w->has_ungrouped |=
+            !w->may_group && outcome != COLUMNS_WRITTEN && (is_wide || outcome == COLUMNS_WIDE);
+        return outcome;
+    }
+    buf_reset(&w->columns);
+    return column_builder_write_group(w->gathered, from, to, &w->sink, &w->columns)
+               ? COLUMNS_WRITTEN
+               : COLUMNS_MIXED;
+}
+
+/* Writes the block in w->columns, which has the buffered entries [from, to). */
+static void write_columns(struct table_writer *w, size_t from, size_t to, const slice *next)
+{
+    struct part     *p = &w->parts[TABLE_NEWEST];
+    struct lsm_entry e = column_builder_entry(w->gathered, from);
+
     if (p->blocks[0].count > 0)
         finish_data_block(w, p, &e.key);
     for (size_t pos = from; pos < to; pos++) {
@@ -359,20 +419,21 @@ static enum column_outcome write_columns(struct table_writer *w, size_t from, si
         note_entry(p, &e, true, e.ts);
     }
     write_data_block(w, p, buf_slice(&w->columns), separate(w, e.key, e.ts, next));
-    return outcome;
 }
 
 /* Entries that cannot share a column block may belong to two SQL tables, so they are split. What
- * still does not fit is written as rows. */
+ * still does not fit is written as rows. `next` is the following key, or NULL if it is unknown. */
 static void write_gathered(struct table_writer *w, size_t from, size_t to, const slice *next,
                            unsigned splits)
 {
-    bool                is_few = to - from < w->options.column_rows_least;
-    enum column_outcome outcome = is_few ? COLUMNS_MIXED : write_columns(w, from, to, next);
+    enum column_outcome outcome = encode_gathered(w, from, to);
 
-    if (outcome == COLUMNS_WRITTEN)
+    if (outcome == COLUMNS_WRITTEN) {
+        write_columns(w, from, to, next);
         return;
-    if (outcome == COLUMNS_MIXED && !is_few && to - from > 1 && splits < SPLITS_MAX) {
+    }
+    if (outcome == COLUMNS_MIXED && to - from > 1 &&
+        splits < (w->may_group ? GROUP_SPLITS_MAX : SPLITS_MAX)) {
         size_t seam = column_builder_seam(w->gathered, from, to);
         slice  key = column_builder_entry(w->gathered, seam).key;
 
@@ -391,19 +452,28 @@ static void finish_gathered(struct table_writer *w, const slice *next)
 {
     write_gathered(w, 0, column_builder_count(w->gathered), next, 0);
     column_builder_reset(w->gathered);
+    w->may_group = false;
 }
 
-/* Buffers the first entry of a key, in a table of version 4. */
+/* Buffers the first entry of a key, from version 4 on. */
 static void gather(struct table_writer *w, const struct lsm_entry *e)
 {
-    bool is_taken = column_builder_takes(e);
+    bool is_taken = column_builder_takes(e, w->are_scanned);
 
-    if (!is_taken || column_builder_is_full(w->gathered))
+    if (!is_taken || column_builder_is_full(w->gathered, w->may_group))
         finish_gathered(w, &e->key);
-    if (is_taken)
+    if (is_taken) {
         column_builder_add(w->gathered, e);
-    else
+        w->may_group |= w->are_scanned;
+    } else {
         part_add(w, &w->parts[TABLE_NEWEST], e, true, e->ts);
+        w->has_ungrouped |= column_builder_takes(e, true);
+    }
+}
+
+void table_writer_expect_scans(struct table_writer *w, bool are_scanned)
+{
+    w->are_scanned = are_scanned && w->options.has_groups;
 }
 
 /* ---- history ---- */
@@ -587,6 +657,7 @@ void table_writer_add_block(struct table_writer *w, struct block_cursor *c, slic
     if (p->blocks[0].count > 0)
         finish_data_block(w, p, &c->entry.key);
     count_block(w, c);
+    w->has_ungrouped |= !c->block->has_columns;
     block_reseal(&w->seal, w->offset, compressed, c->block->raw_size, &w->out, &block);
     w->offset += block.size;
     buf_set(&w->key, buf_slice(&w->last_key));
@@ -625,7 +696,7 @@ static uint64_t part_pending(const struct table_writer *w, const struct part *p)
            block_builder_size(&p->blocks[1]) + p->hashes_count * w->options.bits_per_key / 8;
 }
 
-/* The stripe is deliberately underestimated. A table that ends too early would be merged with its
+/* The stripe and a row group are deliberately underestimated. A table that ends too early would be merged with its
  * neighbours, and then end too early again. */
 uint64_t table_writer_size(const struct table_writer *w)
 {
@@ -633,8 +704,8 @@ uint64_t table_writer_size(const struct table_writer *w)
         return w->offset;
     return w->offset + part_pending(w, &w->parts[TABLE_NEWEST]) +
            (has_parts(w) ? part_pending(w, &w->parts[TABLE_HISTORY]) + w->stripe.size / 8 : 0) +
-           (w->gathered != NULL ? column_builder_size(w->gathered) : 0) + w->clears.size +
-           PROPERTIES_SIZE_USUAL + TABLE_FOOTER_SIZE_MAX;
+           (w->gathered != NULL && !w->may_group ? column_builder_size(w->gathered) : 0) +
+           w->clears.size + PROPERTIES_SIZE_USUAL + TABLE_FOOTER_SIZE_MAX;
 }
 
 struct buf *table_writer_output(struct table_writer *w)
@@ -769,11 +840,13 @@ void table_writer_finish(struct table_writer *w, struct table_properties *out)
     struct table_footer footer = {.number = w->options.number,
                                   .has_parts = has_parts(w),
                                   .has_columns = w->gathered != NULL,
+                                  .has_groups = w->gathered != NULL && w->options.has_groups,
                                   .seal = w->options.key};
 
     ASSERT(!w->finished);
     ASSERT(!table_writer_is_empty(w));
     finish_data(w);
+    footer.is_grouped = footer.has_groups && !w->has_ungrouped;
     footer.index_level = write_index(w, &w->parts[TABLE_NEWEST], &footer.index);
     footer.history_level = write_index(w, &w->parts[TABLE_HISTORY], &footer.history);
     if (w->properties.clears > 0)

@@ -2,7 +2,7 @@
  * LevelDB's TableBuilder.
  *
  * It uses no files, clock or node heap, so it can run in an offload job, on one thread at a time.
- * It buffers one data block, one stripe of history, and the table's index and filters (about 2 % of
+ * It buffers one data block or row group, one stripe of history, and the table's index and filters (about 2 % of
  * its size). Running out of memory aborts the process. */
 #ifndef LINERA_STORAGE_LSM_SSTABLE_TABLE_WRITER_H
 #define LINERA_STORAGE_LSM_SSTABLE_TABLE_WRITER_H
@@ -29,6 +29,7 @@ struct table_options {
      * in a column block. Such a block has about four times the block size. */
     uint32_t column_rows_least;
     bool     bars_field_zero; /* see engine_allow_field_zero() */
+    bool     has_groups;      /* selects version 5 instead of 4 */
 };
 
 /* Creates a writer for an empty table. Never returns NULL. */
@@ -36,10 +37,12 @@ struct table_writer *table_writer_new(const struct table_options *options);
 /* Discards an unfinished table. Accepts NULL. */
 void                 table_writer_free(struct table_writer *w);
 
+/* Sets whether scans read the following entries, so that wide ones should get row groups. */
+void table_writer_expect_scans(struct table_writer *w, bool are_scanned);
 /* Appends an entry, which must sort after all earlier ones (asserted). Copies what it keeps. */
 void table_writer_add(struct table_writer *w, const struct lsm_entry *e);
 /* Appends the cursor's data block, of which `compressed` is the result of block_unseal(). It must
- * have no out-of-line value, and each of its keys must have no other entry in the table. */
+ * have no value blocks, and each of its keys must have no other entry in the table. */
 void table_writer_add_block(struct table_writer *w, struct block_cursor *c, slice compressed);
 /* Appends a buried tombstone, which has nothing to hide in older sources. */
 void table_writer_bury(struct table_writer *w, const struct lsm_entry *e);
