@@ -107,7 +107,7 @@ static bool may_drop_rows(const struct op *scan)
     const struct plan_node *n = scan->node;
     unsigned                noticed = EFFECT_FAILS | EFFECT_ROUTINE | EFFECT_SUBQUERY;
 
-    if (n->kind != PLAN_SCAN || scan->has_effects || expr_effects(n->filter, noticed) != 0)
+    if (scan->class != &op_scan || scan->has_effects || expr_effects(n->filter, noticed) != 0)
         return false;
     for (size_t i = 0; i < n->output_count; i++) {
         if (expr_effects(n->outputs[i], noticed) != 0)
