@@ -104,7 +104,7 @@ struct chunk_file {
     struct buf        bytes;
 };
 
-static struct block_handle put_chunk(struct chunk_sink *sink, slice content)
+static struct block_handle put_chunk(struct chunk_sink *sink, slice content, UNUSED bool is_column)
 {
     struct buf *bytes = &CONTAINER_OF(sink, struct chunk_file, base)->bytes;
 

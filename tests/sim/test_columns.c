@@ -14,6 +14,7 @@ struct world {
     struct lab_session *reader, *writer;
     struct prng         prng;
     unsigned            added;     /* columns */
+    uint64_t            size;      /* of the store's data, when it was last measured */
     bool                is_remote; /* the reader is on another node, and sends remote tasks */
 };
 
@@ -418,6 +419,32 @@ static void scans_bring_groups(UNUSED void **state)
     close_world(&w);
 }
 
+static void measure_main(UNUSED struct env *env, void *world)
+{
+    struct world *w = world;
+
+    assert_st_ok(
+        engine_span_size(node_engine(lab_node(w->lab, 1)), SLICE_EMPTY, SLICE_EMPTY, &w->size));
+}
+
+/* Quotas and splits depend on that size. */
+static void copy_has_no_size(UNUSED void **state)
+{
+    struct world w;
+    uint64_t     before;
+
+    make_wide(&w);
+    lab_run(w.lab, 1, compact_main, node_engine(lab_node(w.lab, 1)));
+    lab_run(w.lab, 1, measure_main, &w);
+    before = w.size;
+    lab_pass(w.lab, 10 * SECOND_US); /* a conversion skips the outputs of running compactions */
+    transpose(&w);
+    assert_in_range(column_rows_of_sum(&w), 5900, 6000);
+    lab_run(w.lab, 1, measure_main, &w);
+    assert_in_range(w.size, before * 3 / 4, before * 11 / 10);
+    close_world(&w);
+}
+
 static void many_columns(UNUSED void **state)
 {
     struct world w;
@@ -484,6 +511,7 @@ int main(void)
         T("a scan of wide rows loads only the chunks that it needs", only_needed_chunks),
         T("only scans that would gain cause row groups, and compactions keep them",
           scans_bring_groups),
+        T("column chunks do not count toward the size of a span", copy_has_no_size),
         T("a table of 900 columns is read by columns", many_columns),
         T("scanned rows are converted to column blocks automatically", scans_bring_columns),
     };

@@ -15,7 +15,7 @@ enum field {
     FIELD_END,
 };
 
-enum { TABLE_GREATEST_OPEN = BIT(0) };
+enum { TABLE_GREATEST_OPEN = BIT(0), TABLE_HAS_COPY = BIT(1) };
 
 /* ---- edits in memory ---- */
 
@@ -146,9 +146,10 @@ bool table_meta_is_valid(const struct table_meta *t)
     int order = slice_cmp(t->least, t->greatest);
 
     return t->number > 0 && t->number < MANIFEST_NUMBER_MAX && t->level < LSM_LEVELS &&
-           t->size <= MANIFEST_TABLE_SIZE_MAX && key_is_valid(t->least) &&
-           key_is_valid(t->greatest) && (order < 0 || (order == 0 && !t->greatest_open)) &&
-           t->ts_min <= t->ts_max && t->keys <= t->entries && t->tombstones <= t->entries &&
+           t->size <= MANIFEST_TABLE_SIZE_MAX && t->copy_size <= t->size &&
+           key_is_valid(t->least) && key_is_valid(t->greatest) &&
+           (order < 0 || (order == 0 && !t->greatest_open)) && t->ts_min <= t->ts_max &&
+           t->keys <= t->entries && t->tombstones <= t->entries &&
            t->cleared <= t->entries - t->tombstones &&
            (t->global_ts == 0 || (t->ts_min == t->global_ts && t->ts_max == t->global_ts));
 }
@@ -196,7 +197,10 @@ static void put_table(struct buf *b, const struct table_meta *t)
     buf_put_varint(b, t->level);
     buf_put_varint(b, t->number);
     buf_put_varint(b, t->size);
-    buf_put_u8(b, t->greatest_open ? TABLE_GREATEST_OPEN : 0);
+    buf_put_u8(b, (t->greatest_open ? TABLE_GREATEST_OPEN : 0) |
+                      (t->copy_size > 0 ? TABLE_HAS_COPY : 0));
+    if (t->copy_size > 0)
+        buf_put_varint(b, t->copy_size);
     buf_put_sized(b, t->least);
     buf_put_sized(b, t->greatest);
     buf_put_u64le(b, t->ts_min);
@@ -285,11 +289,12 @@ static bool take_level(slice *s, uint32_t *out)
 static bool take_flags(slice *s, struct table_meta *t)
 {
     slice byte;
+    int   flags = take_bytes(s, 1, &byte) ? (unsigned char)byte.data[0] : -1;
 
-    if (!take_bytes(s, 1, &byte) || ((unsigned char)byte.data[0] & ~TABLE_GREATEST_OPEN) != 0)
+    if ((flags & ~(TABLE_GREATEST_OPEN | TABLE_HAS_COPY)) != 0)
         return false;
-    t->greatest_open = byte.data[0] != 0;
-    return true;
+    t->greatest_open = (flags & TABLE_GREATEST_OPEN) != 0;
+    return (flags & TABLE_HAS_COPY) == 0 || (take_number(s, &t->copy_size) && t->copy_size > 0);
 }
 
 static bool take_seal(slice *s, struct file_seal *seal)

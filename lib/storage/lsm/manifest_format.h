@@ -36,8 +36,9 @@ enum {
 
 /* The metadata of a table in the manifest. Keys begin with their key space byte. */
 struct table_meta {
-    uint64_t         number; /* of the file; never 0 */
-    uint64_t         size;   /* file size */
+    uint64_t         number;    /* of the file; never 0 */
+    uint64_t         size;      /* file size */
+    uint64_t         copy_size; /* of its column chunks, which no span's size includes */
     uint32_t         level;
     /* All entries and range tombstones lie within [least, greatest], or within [least, greatest) if
      * `greatest_open` is set. In that case `greatest` is the end of a range tombstone (greatest_ts

@@ -26,7 +26,7 @@ static status table_size(struct lsm *l, struct version_table *vt, const struct l
     if (!table_meta_overlaps(&vt->meta, s->start, s->end))
         return STATUS_OK;
     if (table_meta_is_inside(&vt->meta, s->start, s->end)) {
-        *size += vt->meta.size;
+        *size += vt->meta.size - vt->meta.copy_size;
         return STATUS_OK;
     }
     TRY_RETURN(lsm_table_of(l, vt, &t));

@@ -100,7 +100,7 @@ static status add_table(struct estimate *k, const struct version_table *vt)
         TRY_RETURN(lsm_table_of(k->lsm, vt, &t));
         TRY_RETURN(lsm_table_measure(t, k->span.start, k->span.end, threshold, &tally));
     }
-    size = is_inside ? meta->size : tally.size;
+    size = is_inside ? meta->size - meta->copy_size : tally.size;
     k->size += size;
     if (tally.size > 0 && lsm_table_footer(t)->has_parts)
         add_by_summaries(k, vt, &tally, size);

@@ -81,7 +81,9 @@ static status review_parts(struct lsm *l, const struct version_table *vt, struct
     else if (vt->meta.global_ts <= version_set_gc_least(&l->set, s.start, s.end))
         tally.expired_tombstones = (double)p->tombstones;
     expired =
-        (uint64_t)(tally.expired / (double)MAX(p->data_size, UINT64_C(1)) * (double)p->entries);
+        (uint64_t)(tally.expired /
+                   (double)MAX(p->data_size - MIN(vt->meta.copy_size, p->data_size), UINT64_C(1)) *
+                   (double)p->entries);
     f->review.expired_tombstones = (uint64_t)tally.expired_tombstones;
     if (expired == 0 || vt->meta.level == 0 || !is_blocked(l, vt, s, p->buried_max)) {
         f->review.expired = expired;

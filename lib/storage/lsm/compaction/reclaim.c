@@ -75,6 +75,16 @@ static struct pick *pick_table(const struct pass *p, struct version_table *t)
     return picker_pick_in_place(&l->picker, l->set.current, t, l->picks, l->pick_count);
 }
 
+/* Row groups are optional, so they must not fill the disk. */
+static bool has_room_for_groups(const struct lsm *l)
+{
+    const uint64_t plenty = UINT64_C(16) << 30;
+    uint64_t       available, size;
+
+    st_clear(env_disk_space(l->base.env, l->path, &available, &size));
+    return available > 0 && available >= MIN(size / 5, plenty);
+}
+
 static status run_pass(struct pass *p)
 {
     struct lsm           *l = p->lsm;
@@ -88,6 +98,8 @@ static status run_pass(struct pass *p)
         TRY_RETURN(engine_check_running(&l->base));
         if (l->is_closing || env_cancelled(env))
             return status_new(ST_CANCELLED, "the collection of history was interrupted");
+        if (p->kind == PASS_GROUP && !has_room_for_groups(l))
+            break;
         pick = pick_table(p, t);
         if (pick != NULL) {
             pick->may_use_ballast = lsm_is_freeing(l);

@@ -537,7 +537,7 @@ static void write_column_chunk(struct column_builder *b, struct column_block *gr
                                                .encoding = c.encoding,
                                                .scale = c.scale,
                                                .presence = c.presence != 0};
-    row_group_put_chunk(group, at, &(struct chunk_place){.handle = sink->put(sink, content)});
+    row_group_put_chunk(group, at, &(struct chunk_place){.handle = sink->put(sink, content, true)});
 }
 
 /* Returns the end of the row chunk that begins with the row `from`. */
@@ -562,7 +562,7 @@ static void write_row_chunks(const struct writing *w, struct chunk_sink *sink)
         p.to = row_chunk_end(w, p.from, sink->row_chunk_size);
         chunk = begin_chunk(w->builder, p.to - p.from);
         write_strings(&chunk, w->builder->values + p.from, chunk.count, &c);
-        p.handle = sink->put(sink, end_chunk(&chunk, c));
+        p.handle = sink->put(sink, end_chunk(&chunk, c), false);
         row_group_put_chunk(block_of(w), at++, &p);
     }
 }

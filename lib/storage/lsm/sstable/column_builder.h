@@ -45,7 +45,7 @@ enum column_outcome column_builder_write(struct column_builder *b, size_t from, 
 /* Appends the chunks of a row group to a table. */
 struct chunk_sink {
     /* Empty content adds nothing, and its handle has only the offset. */
-    struct block_handle (*put)(struct chunk_sink *sink, slice content);
+    struct block_handle (*put)(struct chunk_sink *sink, slice content, bool is_column);
     size_t row_chunk_size; /* the target */
 };
 

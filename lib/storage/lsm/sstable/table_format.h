@@ -22,7 +22,7 @@
  *
  * In a table of version 4, the data blocks of the newest part are column blocks wherever their
  * entries allow it. From version 5, they may also be the headers of row groups (row_group.h), whose
- * chunks count as value blocks. */
+ * chunks count as value blocks. The summaries omit column chunks, so a compaction skips them. */
 #ifndef LINERA_STORAGE_LSM_SSTABLE_TABLE_FORMAT_H
 #define LINERA_STORAGE_LSM_SSTABLE_TABLE_FORMAT_H
 
@@ -158,6 +158,7 @@ struct table_properties {
     uint64_t data_blocks, value_blocks;
     uint64_t created_us; /* wall clock, from the options */
     uint64_t file_size;  /* not encoded, but taken from the file */
+    uint64_t copy_size;  /* of column chunks; not encoded, and known only to the writer */
 
     /* From version 3 on; otherwise 0. */
     uint64_t buried;           /* buried tombstones */

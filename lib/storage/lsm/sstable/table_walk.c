@@ -217,6 +217,7 @@ static status read_chunk(struct walk *w, const struct chunk_place *p, const stru
 
     heap_free(*chunk);
     TRY_RETURN(read_value_block(w, &p->handle, LSM_TABLE_CHUNK, s, chunk));
+    w->summary.size -= p->field != NULL ? p->handle.size : 0;
     st = *chunk != NULL ? chunk_check_place(*chunk, p) : STATUS_OK;
     if (!st_ok(st)) {
         st_clear(st);

@@ -117,7 +117,7 @@ static void part_deinit(struct part *p)
     X(columns)                                                                                     \
     X(stripe) X(raw) X(key) X(child) X(first_key) X(last_key) X(clears) X(first_start) X(last_end)
 
-static struct block_handle put_chunk(struct chunk_sink *sink, slice content);
+static struct block_handle put_chunk(struct chunk_sink *sink, slice content, bool is_column);
 
 struct table_writer *table_writer_new(const struct table_options *options)
 {
@@ -354,15 +354,22 @@ static void part_add(struct table_writer *w, struct part *p, const struct lsm_en
 
 /* ---- column blocks and row groups ---- */
 
-static struct block_handle put_chunk(struct chunk_sink *sink, slice content)
+static struct block_handle put_chunk(struct chunk_sink *sink, slice content, bool is_column)
 {
     struct table_writer *w = CONTAINER_OF(sink, struct table_writer, sink);
     struct part         *p = &w->parts[TABLE_NEWEST];
+    struct block_handle  h = {.size = 0};
 
     if (p->blocks[0].count > 0) /* nothing may come between a data block and its value blocks */
         finish_data_block(w, p, NULL);
-    return content.size > 0 ? write_value_block(w, p, content)
-                            : (struct block_handle){.offset = w->offset};
+    h.offset = w->offset;
+    if (content.size > 0)
+        h = write_value_block(w, p, content);
+    if (is_column) {
+        p->summaries[0].size -= h.size;
+        w->properties.copy_size += h.size;
+    }
+    return h;
 }
 
 /* Encoding wide rows only to discard the result would take much of the time of a load. */
@@ -395,11 +402,8 @@ static enum column_outcome encode_gathered(struct table_writer *w, size_t from, 
         outcome = encode_block(w, from, to, is_wide);
     else if (!is_wide)
         return COLUMNS_FEW;
-    if (outcome != COLUMNS_WIDE || !w->may_group) {
-        w->has_ungrouped |=
-            !w->may_group && outcome != COLUMNS_WRITTEN && (is_wide || outcome == COLUMNS_WIDE);
+    if (outcome != COLUMNS_WIDE || !w->may_group)
         return outcome;
-    }
     buf_reset(&w->columns);
     return column_builder_write_group(w->gathered, from, to, &w->sink, &w->columns)
                ? COLUMNS_WRITTEN
@@ -445,6 +449,8 @@ static void write_gathered(struct table_writer *w, size_t from, size_t to, const
         struct lsm_entry e = column_builder_entry(w->gathered, pos);
 
         part_add(w, &w->parts[TABLE_NEWEST], &e, true, e.ts);
+        w->has_ungrouped |=
+            !w->may_group && (outcome == COLUMNS_WIDE || e.value.size > KNOB(WIDE_ROW_SIZE));
     }
 }
 
@@ -696,8 +702,8 @@ static uint64_t part_pending(const struct table_writer *w, const struct part *p)
            block_builder_size(&p->blocks[1]) + p->hashes_count * w->options.bits_per_key / 8;
 }
 
-/* The stripe and a row group are deliberately underestimated. A table that ends too early would be merged with its
- * neighbours, and then end too early again. */
+/* The stripe and a row group are deliberately underestimated. A table that ends too early would
+ * be merged with its neighbours, and then end too early again. */
 uint64_t table_writer_size(const struct table_writer *w)
 {
     if (w->finished)
