@@ -26,6 +26,7 @@ create_tables() {
 metric() { curl -s "http://127.0.0.1:$HTTP_PORT/metrics" | awk -v name="linera_$1" '$1 == name { print $2 }'; }
 events() { curl -s "http://127.0.0.1:$HTTP_PORT/api/v1/events?limit=1000" | jq -r '.events[] | select(.type == "history_shrunk") | .text'; }
 has_event() { events | grep -q "$1" || { sleep 0.1; false; }; }
+is_refused() { [ "$(session "$1")" = 22023 ] || { sleep 0.1; false; }; }
 holds() { [ "$(q "$1")" = t ] || { sleep 0.1; false; }; }
 
 # The session `reader`, at a node that is alone.
@@ -41,6 +42,7 @@ only_busy_has_shrunk() {
     id=$(q "select storage_id from linera_catalog.gc_windows where table_name = 'busy'")
     until_true 60 has_event "the window of storage $id has shrunk to [0-9]* s$"
     [ "$(metric history_cuts_total)" -gt 0 ]
+    until_true 60 is_refused "select count(*) from busy as of system time '$BEFORE'" # the first cut may be small
     answers <<END
 select string_agg(table_name, ',') from linera_catalog.gc_windows where has_shrunk => busy
 select count(*) from busy as of system time '$BEFORE' => 22023
