@@ -663,8 +663,8 @@ static struct pick *pick_small(const struct pick_context *c, unsigned level)
         }
         first = MAX(next, first + 1);
     }
-    if (pk !=
-        NULL) /* if the writer's estimate ended the outputs early, they would be picked again */
+    /* Write one output. Several small ones would be picked again. */
+    if (pk != NULL)
         pk->table_size = UINT32_MAX;
     return pk;
 }
