@@ -1,6 +1,7 @@
 /* LIKE and ILIKE: % matches any run of characters, _ matches one character, and a backslash escapes
  * the next. The matcher needs only one backtracking point, because reaching a later % makes the
  * matches of all earlier ones final. */
+#include "base/find.h"
 #include "base/utf8.h"
 #include "sql/func/implement.h"
 #include "sql/func/text/text.h"
@@ -35,9 +36,20 @@ static status check_after_percent(struct fn_call *call, slice s, slice pattern, 
     return pattern.size == 1 && pattern.data[0] == '\\' ? bad_escape() : STATUS_OK;
 }
 
+/* The start of a pattern, up to its first wildcard or escape. */
+static slice leading_literal(slice pattern)
+{
+    size_t size = 0;
+
+    while (size < pattern.size && pattern.data[size] != '%' && pattern.data[size] != '_' &&
+           pattern.data[size] != '\\')
+        size++;
+    return slice_make(pattern.data, size);
+}
+
 static status like(struct fn_call *call, slice s, slice pattern, bool bytes, bool *out)
 {
-    slice s_back = SLICE_EMPTY, pattern_back = SLICE_EMPTY;
+    slice s_back = SLICE_EMPTY, pattern_back = SLICE_EMPTY, literal = SLICE_EMPTY;
     bool  can_go_back = false;
 
     for (;;) {
@@ -46,6 +58,10 @@ static status like(struct fn_call *call, slice s, slice pattern, bool bytes, boo
             pattern = slice_from(pattern, 1);
             if (pattern.size > 0 && pattern.data[pattern.size - 1] == '\\')
                 TRY_RETURN(check_after_percent(call, s, pattern, bytes));
+            *out = true;
+            if (pattern.size == 0)
+                return STATUS_OK;
+            literal = leading_literal(pattern);
             pattern_back = pattern;
             s_back = s;
             can_go_back = true;
@@ -73,6 +89,14 @@ static status like(struct fn_call *call, slice s, slice pattern, bool bytes, boo
         if (!can_go_back || s_back.size == 0)
             return STATUS_OK;
         s_back = slice_from(s_back, step(s_back, bytes));
+        if (literal.size > 0) { /* UTF-8 can match only at the start of a character */
+            const char *found = find_yielding(arena_account(call->arena), s_back, literal);
+
+            if (found == NULL)
+                return fn_work(call, s_back.size);
+            TRY_RETURN(fn_work(call, (size_t)(found - s_back.data)));
+            s_back = slice_from(s_back, (size_t)(found - s_back.data));
+        }
         s = s_back;
         pattern = pattern_back;
     }
