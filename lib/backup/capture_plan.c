@@ -146,11 +146,19 @@ static bool has_spans(const struct table_desc *t)
     return t != NULL && t->kind == RELATION_TABLE && !t->is_temporary;
 }
 
-static slice index_prefix(struct arena *a, const struct table_desc *t, const struct index_desc *x)
+/* The key id of a table's span, from 0 to its index count; 0 if that span is not captured. */
+static uint32_t key_id_of_span(const struct table_desc *t, size_t span)
+{
+    if (span == t->index_count)
+        return span > 0 ? KEY_ID_LARGE_VALUES : 0;
+    return t->indexes[span].state == INDEX_PUBLIC ? t->indexes[span].key_id : 0;
+}
+
+static slice span_prefix(struct arena *a, const struct table_desc *t, size_t span)
 {
     SCOPED(buf) struct buf key = {.heap = arena_heap(a)};
 
-    key_append_index(&key, t->storage_id, x->key_id);
+    key_append_index(&key, t->storage_id, key_id_of_span(t, span));
     return arena_copy(a, buf_slice(&key));
 }
 
@@ -202,10 +210,10 @@ static void add_table(struct planner *r, const struct table_desc *t)
         return;
     if (t->oid == r->h->table_oid)
         r->p->table = arena_strdup(r->p->arena, t->name);
-    for (const struct index_desc *x = t->indexes; x < t->indexes + t->index_count; x++) {
-        if (x->state != INDEX_PUBLIC)
+    for (size_t i = 0; i <= t->index_count; i++) {
+        if (key_id_of_span(t, i) == 0)
             continue;
-        span_lifetime *l = add_lifetime(r, index_prefix(r->p->arena, t, x));
+        span_lifetime *l = add_lifetime(r, span_prefix(r->p->arena, t, i));
 
         /* A table that was attached after the parent layer may be older than that layer, which
          * lacks its rows. */
@@ -296,11 +304,11 @@ static status read_lifetimes(struct planner *r, hlc_ts ts)
 
 /* ---- the commits that add and remove spans ---- */
 
-static bool has_index(const struct table_desc *t, uint64_t storage_id, uint32_t key_id)
+static bool has_span(const struct table_desc *t, uint64_t storage_id, uint32_t key_id)
 {
-    for (size_t i = 0; has_spans(t) && t->storage_id == storage_id && i < t->index_count; i++)
-        if (t->indexes[i].key_id == key_id)
-            return t->indexes[i].state == INDEX_PUBLIC;
+    for (size_t i = 0; has_spans(t) && t->storage_id == storage_id && i <= t->index_count; i++)
+        if (key_id_of_span(t, i) == key_id)
+            return true;
     return false;
 }
 
@@ -308,14 +316,12 @@ static bool has_index(const struct table_desc *t, uint64_t storage_id, uint32_t 
 static void add_events(struct planner *r, const struct table_desc *t,
                        const struct table_desc *other, bool enters)
 {
-    for (size_t i = 0; has_spans(t) && i < t->index_count; i++) {
-        const struct index_desc *x = &t->indexes[i];
-
-        if (x->state != INDEX_PUBLIC || has_index(other, t->storage_id, x->key_id))
+    for (size_t i = 0; has_spans(t) && i <= t->index_count; i++) {
+        if (key_id_of_span(t, i) == 0 || has_span(other, t->storage_id, key_id_of_span(t, i)))
             continue;
         ARENA_GROW(r->scratch, r->events, r->event_count, r->event_capacity);
         r->events[r->event_count++] =
-            (struct span_event){index_prefix(r->scratch, t, x), r->newer_ts, enters};
+            (struct span_event){span_prefix(r->scratch, t, i), r->newer_ts, enters};
     }
 }
 

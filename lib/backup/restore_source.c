@@ -29,9 +29,12 @@ static status scan(void *arg, slice start, slice end, copier_pair_fn *fn, void *
 {
     struct backup_source *s = arg;
     struct visit          v = {fn, fn_arg, false};
-    status                st = restore_point_scan(s->point, start, end, visit_pair, &v);
+    status                st;
 
-    s->is_unavailable = !v.has_failed && objstore_error_is_temporary(st);
+    s->is_unavailable = false;
+    st = restore_point_scan(s->point, start, end, visit_pair, &v);
+    if (!v.has_failed) /* else a scan within `fn` may have set it */
+        s->is_unavailable = objstore_error_is_temporary(st);
     return st;
 }
 

@@ -3,6 +3,7 @@
 #include "base/sort.h"
 #include "backup_format/restore_point.h"
 #include "backup_format/task.h"
+#include "range/keys.h"
 
 enum { AHEAD_BLOCKS_MAX = 6, AHEAD_COVERS_MAX = 64, PAUSE_KEYS = 256 };
 
@@ -147,6 +148,26 @@ static status scan_covers(struct scan *s, slice start)
     return STATUS_OK;
 }
 
+/* A full backup from before cluster version 6 has no image of large values, because there were
+ * none. Its later layers may have changes. */
+static bool began_empty(const struct restore_point *m, slice start, slice end)
+{
+    size_t   cover = find_cover(m, start);
+    slice    rest = start;
+    uint64_t storage_id, key_id;
+
+    return key_take_index(&rest, &storage_id, &key_id) && key_id == KEY_ID_LARGE_VALUES &&
+           (cover == m->cover_count || slice_cmp(m->covers[cover].start, end) >= 0);
+}
+
+static status scan_changes(struct scan *s)
+{
+    TRY_RETURN(merge_next(s->changes, &s->change));
+    while (s->change != NULL)
+        TRY_RETURN(take_change(s, 0));
+    return STATUS_OK;
+}
+
 status restore_point_scan(struct restore_point *m, slice start, slice end,
                           restore_point_pair_fn *fn, void *arg)
 {
@@ -157,10 +178,13 @@ status restore_point_scan(struct restore_point *m, slice start, slice end,
     if (slice_cmp(start, end) >= 0)
         return STATUS_OK;
     TRY_RETURN(restore_point_require(m, start, end));
-    TRY_RETURN(check_covered(m, start, end));
+    bool has_image = !began_empty(m, start, end);
+
+    if (has_image)
+        TRY_RETURN(check_covered(m, start, end));
     s.image = extent_reader_new(m->cache);
     s.changes = merger_new(m->env, m->cache, m->sorted_runs, m->sorted_run_count, start, end);
-    status st = scan_covers(&s, start);
+    status st = has_image ? scan_covers(&s, start) : scan_changes(&s);
     merger_free(s.changes);
     extent_reader_free(s.image);
     if (status_code(st) != ST_NO_DATA)

@@ -36,6 +36,9 @@ enum key_space {
 
 enum { KEY_ORDERED_U64_SIZE_MAX = 9 };
 
+/* In place of an index id: the values that a table stores apart from its rows. */
+enum { KEY_ID_LARGE_VALUES = INT32_MAX };
+
 /* Write `v` as an ordered number at `p`, which has KEY_ORDERED_U64_SIZE_MAX bytes. Returns the size
  * written. */
 size_t key_put_ordered_u64(void *p, uint64_t v);

@@ -6,7 +6,7 @@
  * a schema between their writes, so that the stream comes from their statement logs. Others pass a
  * numbered event through an outbox table, of which only inserts are published.
  *
- * With the workloads "vectors" and "owners", the subscriber copies their tables instead. */
+ * With the workloads "vectors", "documents" and "owners", the subscriber copies their tables instead. */
 #include "simulation/actor.h"
 #include "simulation/families.h"
 #include "simulation/schema.h"
@@ -41,10 +41,13 @@ static const struct workload_tables *workload_tables(const struct simulation *s)
 {
     static const struct workload_tables vectors = {"own", VECTOR_OWN_TABLE, VECTOR_CONTENTS};
     static const struct workload_tables owners = {OWNERS_NAMES, OWNERS_COPIES, OWNERS_CONTENTS};
+    static const struct workload_tables documents = {"doc", DOCUMENT_TABLE,
+                                                     "select sum(hashtext(d::text)) from doc d"};
 
-    return s->workload == &workload_vectors  ? &vectors
-           : s->workload == &workload_owners ? &owners
-                                             : NULL;
+    return s->workload == &workload_vectors     ? &vectors
+           : s->workload == &workload_documents ? &documents
+           : s->workload == &workload_owners    ? &owners
+                                                : NULL;
 }
 
 /* ---- writers ---- */

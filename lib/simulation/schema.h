@@ -1,6 +1,6 @@
 /* lib/simulation/schema.h: the workloads that change schemas. For lib/simulation only.
  *
- * All but "vectors" append to lists and read them, so the "append" model checks their histories,
+ * All but "vectors" and "documents" append to lists and read them, so the "append" model checks their histories,
  * with strict real-time order. They report violations that this model cannot see immediately,
  * through simulation_fail(). */
 #ifndef LINERA_SIMULATION_SCHEMA_H
@@ -9,7 +9,7 @@
 #include "simulation/simulation_internal.h"
 
 extern const struct workload workload_catalog, workload_online, workload_partitions,
-    workload_vectors;
+    workload_vectors, workload_documents;
 
 /* ---- schema.c ---- */
 
@@ -49,6 +49,12 @@ void schema_work_alone(struct client *c);
 #define VECTOR_OWN_TABLE                                                                           \
     "create extension if not exists vector; create table if not exists own " VECTOR_COLUMNS        \
     "; create index if not exists own_v on own using hnsw (v vector_l2_ops)"
+
+/* ---- schema_documents.c ---- */
+
+#define DOCUMENT_TABLE                                                                             \
+    "create table if not exists doc "                                                              \
+    "(id int primary key, slot int unique, n int, body text, digest text, extra bytea)"
 
 /* ---- schema_audit.c ---- */
 

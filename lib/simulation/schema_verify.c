@@ -9,6 +9,7 @@
 #include "sql/catalog/change.h"
 #include "sql/ddl/salvage/recovery_job.h"
 #include "sql/session/session.h"
+#include "sql/table/table_check.h"
 
 enum {
     JOBS_END_US = 60 * SECOND_US,
@@ -73,6 +74,26 @@ static void verify_table(struct simulation *s, const struct table_desc *t, struc
         simulation_fail(s, "table %s has an unfinished change, and no job runs", t->name);
 }
 
+/* Also removes them from `counts`. */
+static status verify_large_values(struct inspection *x, struct env *env, const struct table_desc *t,
+                                  struct umap *counts, struct arena *a)
+{
+    struct table_check *check = ARENA_NEW(a, struct table_check);
+
+    if (umap_remove(counts, index_key(t->storage_id, KEY_ID_LARGE_VALUES)) == NULL)
+        return STATUS_OK;
+    *check = (struct table_check){.env = env,
+                                  .catalog = node_catalog(x->node),
+                                  .txns = node_txns(x->node),
+                                  .database_oid = t->database_oid,
+                                  .table_oid = t->oid};
+    TRY_RETURN(table_check(a, check));
+    if (check->difference_count > 0)
+        simulation_fail(x->s, "table %s has %zu differences; the first is of kind %d", t->name,
+                        check->difference_count, (int)check->differences->problem);
+    return STATUS_OK;
+}
+
 static bool is_retired(const struct history_retired *all, size_t count, uint64_t key)
 {
     for (const struct history_retired *r = all; r < all + count; r++)
@@ -87,7 +108,7 @@ static bool is_inline_log(const struct simulation *s, uint64_t key)
     return s->replicates && (uint32_t)key == 0;
 }
 
-static status verify_storage(struct inspection *x, struct txn *t, struct arena *a)
+static status verify_storage(struct inspection *x, struct env *env, struct txn *t, struct arena *a)
 {
     const struct table_desc **tables;
     struct catalog_view      *v;
@@ -109,9 +130,12 @@ static status verify_storage(struct inspection *x, struct txn *t, struct arena *
         st = status_new(ST_WRONG_STATE, "a large transaction is not cleaned up");
         goto done;
     }
-    for (size_t i = 0; i < count; i++)
-        if (tables[i]->oid >= OID_FIRST_USER)
-            verify_table(x->s, tables[i], &counts);
+    for (size_t i = 0; i < count; i++) {
+        if (tables[i]->oid < OID_FIRST_USER)
+            continue;
+        verify_table(x->s, tables[i], &counts);
+        TRY(st, verify_large_values(x, env, tables[i], &counts, a), done);
+    }
     for (size_t pos = 0; umap_next(&counts, &pos, &key, &value);)
         if (!is_retired(retired, retired_count, key) && !is_inline_log(x->s, key))
             simulation_fail(x->s, "%zu keys of /table/%u/%u belong to no table",
@@ -172,7 +196,7 @@ static status inspect(struct env *env, struct inspection *x)
     if (x->s->workload == &workload_vectors)
         TRY_RETURN(vectors_audit_at(x->s, x->node, env, &(bool){false}));
     TRY_RETURN(txn_begin(node_txns(x->node), NULL, &t));
-    st = verify_storage(x, t, a);
+    st = verify_storage(x, env, t, a);
     txn_free(t);
     return st;
 }

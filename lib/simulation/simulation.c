@@ -235,9 +235,9 @@ static void shelf_main(struct env *env, void *arg)
 
 static const struct workload *find_schema_workload(const char *name)
 {
-    static const struct workload *const all[] = {&workload_catalog, &workload_online,
+    static const struct workload *const all[] = {&workload_catalog,    &workload_online,
                                                  &workload_partitions, &workload_vectors,
-                                                 &workload_backup};
+                                                 &workload_documents,  &workload_backup};
 
     for (size_t i = 0; i < ARRAY_LEN(all); i++)
         if (strcmp(name, all[i]->name) == 0)
@@ -269,7 +269,8 @@ static void set_defaults(struct simulation *s, const struct simulation_options *
         s->o.workload = workloads[sim_rand_below(s->sim, ARRAY_LEN(workloads))];
     s->workload = find_schema_workload(s->o.workload);
     s->changes_schemas = s->workload != NULL;
-    s->replicates |= s->workload == &workload_vectors && o->seed % 3 == 1;
+    s->replicates |= (s->workload == &workload_vectors || s->workload == &workload_documents) &&
+                     o->seed % 3 == 1;
     if (s->workload == NULL)
         s->workload = workload_find(s->o.workload);
     s->replicates |= families_replicate(s);
@@ -315,6 +316,10 @@ static void sum_up(struct simulation *s)
                    (double)r->us / SECOND_US);
         return;
     }
+    if (s->workload == &workload_documents)
+        buf_printf(s->report,
+                   "%" PRIu64 " reads, %" PRIu64 " commits, %" PRIu64 " schema changes, ",
+                   r->documents.reads, r->documents.commits, r->documents.schema_changes);
     if (s->workload == &workload_owners)
         families_report(s);
     if (s->drill != NULL)

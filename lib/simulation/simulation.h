@@ -122,8 +122,8 @@ enum {
 struct simulation_options {
     uint64_t    seed;
     size_t      nodes; /* default: 3 or 5, chosen by the seed */
-    /* A workload of check/workload.h, "catalog", "online", "partitions", "vectors", "replication",
-     * or "backup", which has its own defaults. */
+    /* A workload of check/workload.h, "catalog", "online", "partitions", "vectors", "documents",
+     * "replication", or "backup", which has its own defaults. */
     const char *workload;        /* NULL: chosen by the seed */
     uint64_t    clients;         /* default 5 */
     uint64_t    load_us;         /* duration of the load and the faults; default 20 s */
@@ -201,6 +201,9 @@ struct simulation_result {
     struct simulation_feeds    feeds;
     struct simulation_vectors  vectors;
     struct simulation_families families;
+    struct {
+        uint64_t reads, commits, schema_changes;
+    } documents;
 };
 
 /* Whether the cluster's retention window may become 0. That starts an erasure, which takes

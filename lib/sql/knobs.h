@@ -30,6 +30,10 @@
     X(SCAN_FIRST_ROWS, 16, 2, 8)                                                                   \
     /* A scan borrows rows of this size instead of copying them. */                                \
     X(SCAN_WIDE_ROW_SIZE, 256, 4, 64)                                                              \
+    /* A value of this size is stored apart from its row. */                                       \
+    X(LARGE_VALUE_SIZE_MIN, 4096, 1, 256)                                                          \
+    /* A scan's batch ends when its rows refer to so many bytes of large values. */                \
+    X(SCAN_LARGE_VALUES_SIZE, 2 << 20, 16, 4096)                                                   \
     /* If combined indexes find more keys, the whole table is scanned. */                          \
     X(SCAN_FOUND_KEYS_MAX, 50000, 1, 32)                                                           \
     /* Combinations of IN lists that are read one by one. More use a skip scan. */                 \

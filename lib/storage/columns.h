@@ -33,6 +33,9 @@ enum {
     COLUMN_BLOCK_KEY_SIZE_MAX = 8193,
     COLUMN_BLOCK_PADDING = 8, /* lets a whole word be read at any number or string */
     COLUMN_HEAD_MAX = 16383,
+    /* Only a hint for finding the fields: a head above this number is usually a count plus this
+     * number, and the fields above it have sixteen bytes. */
+    COLUMN_TAIL_BASE = 2048,
     COLUMN_CODES_MAX = 256,
     COLUMN_SCALE_MAX = 38,
     COLUMN_STRIDE_LONG = 0xfffe, /* sizes vary, and offsets have 32 bits; only in a chunk */

@@ -8,6 +8,7 @@
 #include "sql/catalog/named/publication.h"
 #include "sql/catalog/statistics.h"
 #include "sql/routine_calls.h"
+#include "sql/table/large_values.h"
 #include "sql/table/table_prefetch.h"
 #include "sql/table/table_regions.h"
 #include "sql/types/text/encoding.h"
@@ -424,7 +425,8 @@ static status scan_rows(struct target_change *c, struct arena *a, struct txn_cur
         TRY_RETURN(txn_cursor_next(cursor, &key, &value));
         arena_reset(scratch);
         table_row_init(l, scratch, &row);
-        TRY_RETURN(table_decode_entry(l, &l->indexes[0], scratch, key, value, NULL, &row));
+        TRY_RETURN(
+            table_decode_at(c->leaf->table, cursor, l->indexes, scratch, key, value, NULL, &row));
         if (c->identity.key.size == 0 && has_identity(c, &row, are_equal))
             c->identity.key = arena_copy(a, row.key);
     } while (!has_identity(c, &row, table_same_image));
@@ -468,7 +470,7 @@ static status lock_old(struct target_change *c, struct arena *a, struct table_ro
         table_get_for(c->leaf->table, c->identity.key, LOCK_UPDATE, LOCK_WAIT, a, old, &lock));
     if (was_found && lock.changed)
         return txn_concurrent_update(!lock.found);
-    return lock.found ? STATUS_OK : STATUS_NO_DATA;
+    return lock.found ? table_fetch(c->leaf->table, a, NULL, old) : STATUS_NO_DATA;
 }
 
 /* ---- writing ---- */

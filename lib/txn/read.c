@@ -1,6 +1,8 @@
 #include "base/assert.h"
 #include "kv/revalidate.h"
 #include "kv/util/hash.h"
+#include "range/keys.h"
+#include "txn/covered.h"
 #include "txn/leaf_internal.h"
 #include "txn/reuse.h"
 #include "txn/speculate_internal.h"
@@ -304,6 +306,7 @@ static status give_locked(struct txn *t, const struct kv_lock *l, bool takes_new
     TRY_RETURN(txn_ensure_read_ts(t, l->noted_ts));
     out->found = txn_lock_found(l);
     out->value = l->newest.value;
+    out->version = l->newest.ts;
     if (l->newest.ts > t->read_ts) {
         if (t->isolation == TXN_SNAPSHOT)
             authors_note_newer(t, l);
@@ -326,6 +329,7 @@ static status give_key(struct txn *t, const struct kv_lock *l, hlc_ts seen_ts, s
 {
     out->found = txn_lock_found(l);
     out->value = l->newest.value;
+    out->version = l->newest.ts;
     out->changed = l->newest.ts > seen_ts;
     t->has_read = true;
     if (out->changed)
@@ -344,6 +348,7 @@ static void give_own(const struct txn *t, const struct own_write *own, struct ar
     out->own_command = txn_is_own_command(t, own->seq);
     out->by_nested = out->own_command && own->seq != t->seq && nest_has_written(t, own->seq);
     out->is_after_view = t->view != NULL && own->seq >= t->view->seq && !out->own_command;
+    out->version = VERSION_OWN;
     give_own_value(own, a, &out->value, &out->found);
 }
 
@@ -467,6 +472,55 @@ status txn_lock_key(struct txn *t, slice key, struct arena *a, struct txn_row *o
 
     q.keeps_floor = q.asks_deletions = t->isolation == TXN_SERIALIZABLE && t->read_ts != 0;
     return txn_lock_and_fetch(t, &q, &l, out);
+}
+
+/* ---- covered.h ---- */
+
+hlc_ts txn_cursor_version(const struct txn_cursor *c)
+{
+    ASSERT(c->lock == LOCK_NONE);
+    return !c->is_current ? VERSION_SEEN : c->gave_own ? VERSION_OWN : c->ts;
+}
+
+/* A time of 0 is now. */
+static status get_current(struct txn *t, hlc_ts ts, slice key, struct arena *a, slice *value)
+{
+    struct txn_scan_time time = {.ts = ts, .limit = ts};
+    struct txn_cursor   *cursor;
+    status               st;
+
+    TRY_RETURN(txn_scan_open(
+        t, &(struct txn_scan){key, key_next(a, key), .is_current = true, .scan_time = &time},
+        &cursor));
+    st = txn_cursor_next(cursor, &key, value);
+    if (st_ok(st))
+        st = arena_try_copy(a, *value, value);
+    txn_cursor_close(cursor);
+    return st == STATUS_NO_DATA ? STATUS_OK : st;
+}
+
+/* Only at READ COMMITTED can an own write replace a version that is newer than the snapshot. The
+ * lock keeps that version the newest. */
+status txn_get_covered(struct txn *t, hlc_ts version, slice key, struct arena *a, slice *value)
+{
+    struct own_write own = {0};
+    bool             found;
+
+    *value = SLICE_EMPTY;
+    TRY_RETURN(txn_enter(t));
+    TRY_RETURN(txn_ensure_read_ts(t, 0));
+    if (version == VERSION_OWN)
+        TRY_RETURN(txn_find_own(t, key, UINT32_MAX, a, &own));
+    if (own.is_one)
+        give_own_value(&own, a, value, &found);
+    else if (version == VERSION_SEEN)
+        TRY_RETURN(get(t, key, SLICE_EMPTY, false, a, value, &found));
+    else if (version == VERSION_OWN ? t->isolation != TXN_READ_COMMITTED : version <= t->read_ts)
+        TRY_RETURN(get_stored(t, key, SLICE_EMPTY, false, a, value, &found));
+    else
+        return get_current(t, version == VERSION_OWN ? 0 : version, key, a, value);
+    t->usage.read_bytes += key.size + value->size;
+    return STATUS_OK;
 }
 
 /* ---- reuse.h ---- */

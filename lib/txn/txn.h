@@ -241,23 +241,24 @@ status MAY_YIELD txn_try_catch_up(struct txn *t) MUST_CHECK;
 /* The result of a locking read, which locks first and then reads. enum lock_strength and enum
  * lock_wait are in kv/lock/lock.h. */
 struct txn_row {
-    bool  found;
-    slice value; /* if found: a copy in the caller's arena */
+    bool   found;
+    slice  value;   /* if found: a copy in the caller's arena */
+    hlc_ts version; /* of `value`: see covered.h */
     /* LOCK_SKIP, and another transaction holds the lock: nothing was locked or read. */
-    bool  skipped;
+    bool   skipped;
     /* READ COMMITTED: the row is newer than the statement's snapshot, so the statement must
      * evaluate its conditions again, like PostgreSQL's EvalPlanQual. In that case SNAPSHOT fails
      * with 40001, and SERIALIZABLE advances its snapshot if its reads are unchanged. */
-    bool  changed;
+    bool   changed;
     /* SNAPSHOT: not found, because every value of the key is newer than the snapshot. `value` is
      * then the newest one, or empty if the key has been deleted again. */
-    bool  is_unseen;
+    bool   is_unseen;
     /* The running statement itself has written the key; `found` and `value` are what it wrote. */
-    bool  own_command;
+    bool   own_command;
     /* With own_command: the writer was a nested statement, in a function or trigger (nest.h). */
-    bool  by_nested;
+    bool   by_nested;
     /* A statement that is later than the view of txn_use_view() has written the key. */
-    bool  is_after_view;
+    bool   is_after_view;
 };
 status MAY_YIELD txn_get_for(struct txn *t, slice key, enum lock_strength strength,
                              enum lock_wait wait, struct arena *a, struct txn_row *out) MUST_CHECK;

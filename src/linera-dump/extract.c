@@ -129,7 +129,9 @@ static status put_table(struct extraction *e, const struct table_desc *t)
         if (t->indexes[i].state == INDEX_PUBLIC)
             TRY_RETURN(put_image(e, buf_slice(&prefix), with_rows));
     }
-    return STATUS_OK;
+    buf_reset(&prefix);
+    key_append_index(&prefix, t->storage_id, KEY_ID_LARGE_VALUES);
+    return t->kind == RELATION_TABLE ? put_image(e, buf_slice(&prefix), with_rows) : STATUS_OK;
 }
 
 /* The copy of an encrypted backup is encrypted with an ephemeral key. */

@@ -18,6 +18,8 @@ comment on collation @.c is 'an order';
 grant select (v), update (d) on @.t to bob <<with grant option|>>;
 grant <<all|select|insert, delete>> on @.t to cy;
 grant usage on sequence @.s to <<bob|public>>;
+create table @.large (k int primary key, body text, doc jsonb<<, source regclass default '@.t'|>>);
+insert into @.large select i, '?' || repeat(md5(i::text), i * 100), jsonb_build_array(repeat('x', i * 2500)) from generate_series(1, 3) i;
 revoke usage on type @.t from public;
 alter table @.t owner to <<ann|bob>>;
 alter sequence @.s owner to cy;

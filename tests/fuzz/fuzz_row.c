@@ -9,6 +9,7 @@
 #include "base/assert.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/object.h"
+#include "sql/table/table_feed.h"
 #include "sql/table/table_internal.h"
 #include "sql/types/type.h"
 
@@ -153,6 +154,38 @@ static void check_row(const struct table_layout *l, struct arena *a, const struc
     ASSERT(slice_eq(buf_slice(&before), buf_slice(&after)));
 }
 
+/* The references are exactly the unfetched values. */
+static void check_refs(const struct table_layout *l, UNUSED struct arena *a,
+                       const struct table_row *row)
+{
+    struct large_ref ref;
+
+    for (slice rest = row->large->bytes; large_ref_take(&rest, &ref);)
+        ASSERT(ref.column >= l->column_count || l->desc->columns[ref.column].dropped ||
+               (is_unfetched(row->values[ref.column].s) &&
+                row->values[ref.column].s.size == ref.size));
+}
+
+/* Random bytes would rarely have valid references. */
+static slice pick_row_with_refs(const struct table_layout *l, struct arena *a, slice *in)
+{
+    struct large_column   *columns = ARENA_ARRAY(a, struct large_column, l->column_count + 1);
+    SCOPED(buf) struct buf value = {.heap = arena_heap(a)};
+    struct table_row       row;
+
+    table_row_init(l, a, &row);
+    for (size_t i = 0; i < l->column_count; i++)
+        if (pick(in, 2) == 0)
+            columns[i] = (struct large_column){LARGE_KEPT, {i, (uint32_t)pick(in, 256), i}};
+    row_encode_with_refs(l, &row, columns, &value);
+    for (size_t edits = pick(in, 3); edits > 0; edits--) {
+        size_t at = pick(in, value.size);
+
+        value.data[at] = (char)pick(in, 256);
+    }
+    return arena_copy(a, buf_slice(&value));
+}
+
 static void read_entry(const struct table_layout *l, struct arena *a, slice *in)
 {
     const struct index_layout *ix = &l->indexes[pick(in, l->index_count)];
@@ -168,13 +201,15 @@ static void read_entry(const struct table_layout *l, struct arena *a, slice *in)
     buf_init(&key, arena_heap(a));
     buf_append_slice(&key, ix->prefix);
     buf_append_slice(&key, pick_bytes(in));
-    value = pick_bytes(in);
+    value = pick(in, 4) == 1 ? pick_row_with_refs(l, a, in) : pick_bytes(in);
     table_row_init(l, a, &row);
     st = table_decode_entry(l, ix, a, buf_slice(&key), value, wanted_bits & 128 ? NULL : wanted,
                             &row);
     if (st_ok(st) && (wanted_bits & 128) && ix == &l->indexes[0])
-        check_row(l, a, &row);
+        (row.large != NULL ? check_refs : check_row)(l, a, &row);
     st_clear(st);
+    buf_reset(&key);
+    (void)table_trim_row(l->desc, value, &key);
 }
 
 static bool has_expressions(const struct table_desc *t)

@@ -65,17 +65,27 @@ void sizes_free(struct sizes *s)
 
 /* ---- measuring ---- */
 
-static void measure(const struct sizes *s, struct entry *e)
+static status measure_span(const struct sizes *s, uint64_t storage_id, uint32_t key_id,
+                           uint64_t *bytes)
 {
     SCOPED(buf) struct buf start = {.heap = env_heap(s->env)}, end = {.heap = env_heap(s->env)};
-    uint64_t               bytes;
-    status                 st;
 
-    key_append_index(&start, e->index.storage_id, e->index.key_id);
+    key_append_index(&start, storage_id, key_id);
     key_append_prefix_end(&end, buf_slice(&start));
-    st = txn_system_span_size(s->txns, buf_slice(&start), buf_slice(&end), &bytes);
+    return txn_system_span_size(s->txns, buf_slice(&start), buf_slice(&end), bytes);
+}
+
+/* The rows include their large values. */
+static void measure(const struct sizes *s, struct entry *e)
+{
+    enum { KEY_ID_ROWS = 1 };
+    uint64_t bytes, large = 0;
+    status   st = measure_span(s, e->index.storage_id, e->index.key_id, &bytes);
+
+    if (st_ok(st) && e->index.key_id == KEY_ID_ROWS)
+        st = measure_span(s, e->index.storage_id, KEY_ID_LARGE_VALUES, &large);
     if (st_ok(st))
-        e->bytes = bytes;
+        e->bytes = bytes + large;
     e->expires_us = st_ok(st) ? env_mono_us(s->env) + CURRENT_US : 0;
     e->is_pending = false;
     st_clear(st);

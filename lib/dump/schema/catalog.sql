@@ -68,7 +68,7 @@ sequences AS (
     FROM pg_sequence JOIN relations r ON r.oid = seqrelid LEFT JOIN owned o ON o.sequence = r.oid),
 columns AS (
     SELECT a.*, gets_not_null, gets_default, gets_expression, attislocal OR h.relation IS NULL AS is_written,
-        r.name AS table_name, r.only_name, r.relkind, r.reloftype, format_type(atttypid, atttypmod) AS type, e.expression,
+        r.name AS table_name, r.only_name, r.relkind, r.reloftype, format_type(atttypid, atttypmod) AS type, e.expression, t.typstorage,
         CASE WHEN attcollation NOT IN (0, t.typcollation) THEN ' COLLATE ' || attcollation::regcollation END AS collation,
         attgenerated = '' AND (relkind NOT IN ('r', 'p') OR (h.relation IS NOT NULL AND NOT attislocal) OR e.expression = default_region
             OR (e.expression ~ looks_ahead
@@ -480,6 +480,9 @@ SELECT sql FROM (
     UNION ALL SELECT 4, format('ALTER TABLE %s ALTER COLUMN %I SET (%s)', table_name, attname,
             string_agg(format('%s=%L', split_part(o, '=', 1), substr(o, strpos(o, '=') + 1)), ', ' ORDER BY n))
         FROM columns, unnest(attoptions) WITH ORDINALITY u (o, n) WHERE o !~ '^pg_attver=' GROUP BY table_name, attname
+    UNION ALL SELECT 4, format('ALTER TABLE %s ALTER COLUMN %I SET STORAGE %s', only_name, attname,
+            CASE attstorage WHEN 'p' THEN 'PLAIN' WHEN 'm' THEN 'MAIN' WHEN 'e' THEN 'EXTERNAL' ELSE 'EXTENDED' END)
+        FROM columns WHERE attstorage <> typstorage AND relkind IN ('r', 'p', 'm')
     UNION ALL SELECT 4, format('ALTER TABLE %s CLUSTER ON %I', table_name, relname) FROM indexes WHERE indisclustered
     UNION ALL SELECT 4, format('ALTER TABLE %s REPLICA IDENTITY USING INDEX %I', table_name, relname) FROM indexes WHERE indisreplident
     UNION ALL SELECT 4, format('ALTER TABLE %s REPLICA IDENTITY %s', name, CASE relreplident WHEN 'f' THEN 'FULL' ELSE 'NOTHING' END) FROM relations

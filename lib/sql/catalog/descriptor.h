@@ -104,6 +104,9 @@ struct acl_entries {
 
 enum { IDENTITY_NONE = 0, IDENTITY_ALWAYS = 'a', IDENTITY_BY_DEFAULT = 'd' };
 
+/* pg_attribute.attstorage. Only the last two store large values apart from their rows. */
+enum { STORAGE_PLAIN = 'p', STORAGE_MAIN = 'm', STORAGE_EXTERNAL = 'e', STORAGE_EXTENDED = 'x' };
+
 struct column_desc {
     int16_t
         number; /* pg_attribute.attnum: from 1, never reused; a dropped column keeps its place */
@@ -115,6 +118,7 @@ struct column_desc {
     bool              refuses_null; /* SET NOT NULL in progress: new rows are checked */
     bool              dropped;
     char              identity;         /* IDENTITY_... */
+    char              storage;          /* STORAGE_...; 0: that of its type */
     bool              generated_stored; /* default_text is then the generation expression */
     const char       *default_text;     /* NULL: none */
     const char       *context; /* of a generation expression: bind/fixed_context.h; NULL: none */

@@ -152,6 +152,7 @@ status catalog_add_table_size(const struct catalog_view *v, const struct table_d
         return add_span_size(v, t->storage_id, 0, size);
     for (size_t i = 0; i < t->index_count; i++)
         TRY_RETURN(add_span_size(v, t->storage_id, t->indexes[i].key_id, size));
+    TRY_RETURN(add_span_size(v, t->storage_id, KEY_ID_LARGE_VALUES, size));
     return t->log_key_id != 0 ? add_span_size(v, t->storage_id, t->log_key_id, size) : STATUS_OK;
 }
 

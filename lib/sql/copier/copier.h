@@ -14,7 +14,7 @@ typedef status MAY_YIELD copier_pair_fn(void *arg, slice key, slice value);
 
 /* The data of the objects, all as of one timestamp. */
 struct copier_source {
-    /* Call `fn` for the keys of [start, end), in order. */
+    /* Call `fn` for the keys of [start, end), in order. It may scan too. */
     status MAY_YIELD (*scan)(void *arg, slice start, slice end, copier_pair_fn *fn, void *fn_arg);
     /* A sequence position that is at or beyond every value in the rows. */
     status MAY_YIELD (*position)(void *arg, const struct table_desc *sequence,

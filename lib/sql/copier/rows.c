@@ -10,6 +10,7 @@
 #include "sql/copier/internal.h"
 #include "sql/eval/eval.h"
 #include "sql/table/index_versions.h"
+#include "sql/table/large_values.h"
 #include "sql/table/table_feed.h"
 #include "sql/types/user.h"
 #include "txn/bulk/load.h"
@@ -77,6 +78,8 @@ static status copy_pair(void *arg, slice key, slice value)
     }
     x->size += key.size + value.size;
     x->chunk->rows += x->holds_rows;
+    if (x->chunk->key_id == KEY_ID_LARGE_VALUES && large_key_column(key) >= x->table->column_count)
+        return STATUS_OK; /* its reference is trimmed */
     TRY_RETURN(
         write_pair(x, key, x->holds_rows ? table_trim_row(x->table, value, &x->row) : value));
     return ++x->pairs % PAIRS_PER_TURN == 0 ? sql_maybe_yield(x->c) : STATUS_OK;
@@ -104,9 +107,10 @@ static status copy_index(struct plain_copy *x, const struct copier_source *sourc
 }
 
 /* The lowest from `key_id` on; 0: there is none. */
-static uint32_t next_key_id(const struct table_desc *t, uint32_t key_id)
+static uint32_t next_key_id(const struct table_desc *t, bool has_rows, uint32_t key_id)
 {
-    uint32_t next = 0;
+    uint32_t next =
+        has_rows && t->index_count > 0 && key_id <= KEY_ID_LARGE_VALUES ? KEY_ID_LARGE_VALUES : 0;
 
     for (size_t i = 0; i < t->index_count; i++)
         if (t->indexes[i].key_id >= key_id && (next == 0 || t->indexes[i].key_id < next))
@@ -128,7 +132,7 @@ static status copy_indexes(struct sql_context *c, struct arena *a,
     status            st = STATUS_OK;
 
     p->rows = 0;
-    while ((p->key_id = next_key_id(from, p->key_id)) != 0) {
+    while ((p->key_id = next_key_id(from, has_rows, p->key_id)) != 0) {
         x.holds_rows = has_rows && p->key_id == from->indexes[0].key_id;
         st = copy_index(&x, source, from->storage_id, storage_id);
         if (!st_ok(st) || x.is_full)
@@ -281,11 +285,12 @@ struct translation {
     struct table_row            row;
     bool                       *is_partition_key; /* by column number - 1 */
     struct eval               **generated; /* likewise; NULL: the column is not computed again */
-    bool         *is_impure; /* likewise: its function has had an effect, so the values are kept */
-    slice         old_prefix;
-    struct buf    key;
-    table_row_fn *put;
-    void         *put_arg;
+    bool *is_impure; /* likewise: its function has had an effect, so the values are kept */
+    slice old_prefix, old_large_prefix;
+    struct large_source large_source;
+    struct buf          key;
+    table_row_fn       *put;
+    void               *put_arg;
 };
 
 static status regenerate(struct translation *x, size_t column)
@@ -316,13 +321,42 @@ static status regenerate(struct translation *x, size_t column)
     return STATUS_OK;
 }
 
+struct found_value {
+    struct arena *arena;
+    slice        *out;
+};
+
+static status keep_value(void *found, UNUSED slice key, slice value)
+{
+    const struct found_value *f = found;
+
+    return arena_try_copy(f->arena, value, f->out);
+}
+
+/* The keys of the reads are those of the copy. */
+static status get_old_values(struct large_source *source, struct large_read *reads, size_t count,
+                             struct arena *a)
+{
+    const struct translation *x = CONTAINER_OF(source, struct translation, large_source);
+    SCOPED(buf) struct buf    key = {.heap = arena_heap(a)};
+
+    for (struct large_read *r = reads; r < reads + count; r++) {
+        buf_set(&key, x->old_large_prefix);
+        buf_append_slice(&key, slice_from(r->key, key_group(r->key).size));
+        TRY_RETURN(x->source->scan(x->source->arg, buf_slice(&key), key_next(a, buf_slice(&key)),
+                                   keep_value, &(struct found_value){a, &r->value}));
+        x->chunk->size += r->value.size;
+    }
+    return STATUS_OK;
+}
+
 /* The copy's layout can decode the old bytes too. A column beyond the row's column count (table.h)
  * gets its value from that layout, which already has new ids. */
 static status translate_row(void *arg, slice key, slice value)
 {
     struct translation        *x = arg;
     const struct table_layout *l = x->layout;
-    slice                      row_key = slice_from(key, x->old_prefix.size), rest = value;
+    slice                      row_key = slice_from(key, x->old_prefix.size);
     uint64_t                   known = 0;
     status                     st;
 
@@ -331,7 +365,8 @@ static status translate_row(void *arg, slice key, slice value)
     buf_append_slice(&x->key, row_key);
     TRY_RETURN(table_decode_entry(&x->old_layout, &l->indexes[0], x->scratch, buf_slice(&x->key),
                                   value, NULL, &x->row));
-    (void)take_varint(&rest, &known);
+    TRY_RETURN(large_values_fetch(&x->old_layout, &x->large_source, x->scratch, NULL, &x->row));
+    (void)row_column_count(value, &known);
     for (size_t i = 0; i < MIN(known, l->column_count); i++)
         if (!x->row.nulls[i] && !x->is_partition_key[i])
             TRY_RETURN(value_walk(x->c, x->r, x->scratch, l->types[i], &x->row.values[i]));
@@ -373,6 +408,8 @@ static status translate_rows(struct translation *x, const struct table_desc *fro
     x->is_partition_key = ARENA_ARRAY(a, bool, from->column_count + 1);
     mark_partition_keys(x->r, from, x->is_partition_key);
     x->old_prefix = index_prefix(a, from->storage_id, from->indexes[0].key_id);
+    x->old_large_prefix = index_prefix(a, from->storage_id, KEY_ID_LARGE_VALUES);
+    x->large_source.get = get_old_values;
     TRY_RETURN(table_layout_new(x->c, a, to, &x->layout));
     TRY_RETURN(table_open(x->c, a, x->layout, &table));
     table_row_init(x->layout, a, &x->row);

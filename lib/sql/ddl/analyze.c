@@ -14,6 +14,7 @@
 #include "sql/catalog/history/purge.h"
 #include "sql/catalog/placement/placement.h"
 #include "sql/system/statistics_object.h"
+#include "sql/table/large_values.h"
 #include "sql/table/term_sample.h"
 #include "txn/block_slices.h"
 #include "txn/exempt.h"
@@ -36,6 +37,11 @@ struct sample {
 
 /* ---- sampling ---- */
 
+static bool is_too_long(slice value)
+{
+    return value.size > WIDTH_MAX || is_unfetched(value);
+}
+
 static void keep_row(struct sample *s, struct table_row *to, const struct table_row *from)
 {
     if (s->layout->has_inverted)
@@ -47,7 +53,7 @@ static void keep_row(struct sample *s, struct table_row *to, const struct table_
         to->values[i] = from->values[i];
         if (to->nulls[i] || t->datum_kind != DATUM_SLICE)
             continue;
-        if (from->values[i].s.size > WIDTH_MAX) /* only its width is needed */
+        if (is_too_long(from->values[i].s)) /* only its width is needed */
             to->values[i].s = slice_make(NULL, from->values[i].s.size);
         else
             to->values[i] = datum_copy(s->a, t, from->values[i]);
@@ -305,7 +311,7 @@ static void collect_column(const struct sample *s, size_t column, struct column_
             continue;
         }
         width += c->type->datum_kind == DATUM_SLICE ? (double)v.s.size : c->type->size;
-        if (c->type->datum_kind == DATUM_SLICE && v.s.size > WIDTH_MAX)
+        if (c->type->datum_kind == DATUM_SLICE && is_too_long(v.s))
             c->too_long++;
         else
             c->values[c->count++] = v;
@@ -344,7 +350,7 @@ static uint64_t hash_of(const struct sample *s, const struct table_row *row, siz
     const struct type *t = s->layout->types[column];
 
     if (row->nulls[column] || t->hash == NULL ||
-        (t->datum_kind == DATUM_SLICE && row->values[column].s.size > WIDTH_MAX))
+        (t->datum_kind == DATUM_SLICE && is_too_long(row->values[column].s)))
         return 0;
     return t->hash(row->values[column]);
 }

@@ -240,19 +240,22 @@ static status check_name(const struct ddl *d, const struct table_desc *t,
     return STATUS_OK;
 }
 
-status column_check_storage(const struct ddl *d, const struct column_desc *c, const char *word)
+status column_set_storage(const struct ddl *d, struct column_desc *c, const char *word)
 {
     static const char *const storages[] = {"default", "plain", "external", "extended", "main"};
+    static const char        codes[] = {0, STORAGE_PLAIN, STORAGE_EXTERNAL, STORAGE_EXTENDED,
+                                        STORAGE_MAIN};
     size_t                   at = 0;
 
     while (at < ARRAY_LEN(storages) && strcasecmp(word, storages[at]) != 0)
         at++;
     if (at == ARRAY_LEN(storages))
         return status_new(ST_INVALID_PARAMETER_VALUE, "invalid storage type \"%s\"", word);
-    return at > 1 && type_by_oid(c->type)->storage == 'p'
-               ? ddl_unsupported("column data type %s can only have storage PLAIN",
-                                 type_format(d->a, c->type, -1))
-               : STATUS_OK;
+    if (at > 1 && type_by_oid(c->type)->storage == STORAGE_PLAIN)
+        return ddl_unsupported("column data type %s can only have storage PLAIN",
+                               type_format(d->a, c->type, -1));
+    c->storage = codes[at] != type_by_oid(c->type)->storage ? codes[at] : 0;
+    return STATUS_OK;
 }
 
 status column_check_compression(const struct ddl *d, const struct column_desc *c,
@@ -294,7 +297,7 @@ status column_define(const struct ddl *d, struct table_desc *t, const PgQuery__C
         TRY_RETURN(column_type(d, def->type_name, &column->type, &column->typmod));
     }
     if (given(def->storage_name))
-        TRY_RETURN(column_check_storage(d, column, def->storage_name));
+        TRY_RETURN(column_set_storage(d, column, def->storage_name));
     TRY_RETURN(column_check_compression(d, column, def->compression));
     if (given(def->compression) && strcasecmp(def->compression, "default") != 0)
         ddl_notice(

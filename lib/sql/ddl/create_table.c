@@ -52,6 +52,8 @@ static status like_column(const struct ddl *d, struct table_desc *t,
     copy->collation = column->collation;
     copy->not_null |= column->not_null;
     copy->comment = like_comment(like, column->comment);
+    if (like_includes(like, PG_QUERY__TABLE_LIKE_OPTION__CREATE_TABLE_LIKE_STORAGE))
+        copy->storage = column->storage;
     if (copy->generated_stored) /* it keeps the expression of its parent */
         return STATUS_OK;
     if (column->generated_stored) {

@@ -241,10 +241,9 @@ void   pending_add(const struct ddl *d, struct pending *p, const PgQuery__Constr
                    const char *column);
 status column_define(const struct ddl *d, struct table_desc *t, const PgQuery__ColumnDef *def,
                      struct pending *pending, struct column_extras *extras) MUST_CHECK;
+status column_set_storage(const struct ddl *d, struct column_desc *c, const char *word) MUST_CHECK;
 /* COMPRESSION has no effect, but must be valid for the column. An empty or NULL method is
  * accepted. */
-status column_check_storage(const struct ddl *d, const struct column_desc *c, const char *word)
-    MUST_CHECK;
 status column_check_compression(const struct ddl *d, const struct column_desc *c,
                                 const char *method) MUST_CHECK;
 /* Default, generation expression, serial and identity, once all columns are known. */

@@ -11,6 +11,7 @@
 #include "sql/catalog/statistics.h"
 #include "sql/catalog/history/gc_window.h"
 #include "sql/catalog/placement/storage_ids.h"
+#include "sql/table/large_values.h"
 #include "sql/table/table_prefetch.h"
 #include "sql/exec/exec.h"
 #include "txn/exempt.h"
@@ -73,6 +74,8 @@ static status insert_distinct(struct refresh *r)
         return STATUS_OK;
     TRY_RETURN(table_get_for(r->new_.table, conflict.row_key, LOCK_UPDATE, LOCK_WAIT, r->scratch,
                              &r->old.row, &lock));
+    if (lock.found)
+        TRY_RETURN(table_fetch(r->new_.table, r->scratch, NULL, &r->old.row));
     if (lock.found && rows_are_identical(r))
         return status_new(ST_CARDINALITY_VIOLATION,
                           "new data for materialized view \"%s\" contains duplicate rows without "
@@ -183,6 +186,7 @@ static status take_newcomer(struct refresh *r, const struct newcomers *n, size_t
     arena_reset(r->scratch);
     TRY_RETURN(table_decode_entry(l, &l->indexes[0], r->scratch, n->rows[position].key,
                                   n->rows[position].value, NULL, &r->new_.row));
+    TRY_RETURN(table_fetch(r->new_.table, r->scratch, NULL, &r->new_.row));
     take_key(&r->new_, &r->old, parts, nulls);
     return STATUS_OK;
 }
@@ -244,6 +248,7 @@ static status visit_old(struct refresh *r, slice key, slice value, void *unused)
     (void)unused;
     arena_reset(r->scratch);
     TRY_RETURN(table_decode_entry(l, &l->indexes[0], r->scratch, key, value, NULL, &r->old.row));
+    TRY_RETURN(table_fetch(r->old.table, r->scratch, NULL, &r->old.row));
     return delete_if_outdated(r);
 }
 

@@ -41,7 +41,7 @@ static void read_store(struct cte_scan_op *o, const struct column_store *store)
     o->vectors =
         (struct vector_batch){all_rows(count), width, ARENA_ARRAY(a, struct vector, width)};
     for (size_t i = 0; i < width; i++) {
-        lazy[i] = (struct lazy_column){{load_column}, store, i, positions, a};
+        lazy[i] = (struct lazy_column){{.load = load_column}, store, i, positions, a};
         o->vectors.columns[i] = (struct vector){
             .type = o->op.node->raw_types[i], .form = VECTOR_LAZY, .loader = &lazy[i].loader};
     }

@@ -9,6 +9,7 @@
 #include "sql/exec/prefetch.h"
 #include "sql/plan/recheck.h"
 #include "sql/table/key_share.h"
+#include "sql/table/large_values.h"
 #include "sql/table/partition_key.h"
 #include "sql/value_log.h"
 #include "sql/xid.h"
@@ -234,10 +235,14 @@ static status member_of(struct lock_op *o, size_t lock, const struct batch *b, s
 static status lock_one(struct lock_op *o, const struct plan_lock *l, struct table *t, slice *key,
                        struct table_row *row, struct txn_row *out)
 {
-    if (l->strength == ROW_LOCK_KEY_SHARE)
-        return table_share_row_key(t, key, wait_of(l->wait), o->op.rows, row, out);
-    return table_get_row_for(t, key, strength_of(l->strength), wait_of(l->wait), false, o->op.rows,
-                             row, out);
+    TRY_RETURN(l->strength == ROW_LOCK_KEY_SHARE
+                   ? table_share_row_key(t, key, wait_of(l->wait), o->op.rows, row, out)
+                   : table_get_row_for(t, key, strength_of(l->strength), wait_of(l->wait), false,
+                                       o->op.rows, row, out));
+    /* Only a recheck uses the values, but that of another table's row does too. */
+    return out->found && (out->changed || o->op.node->lock.count > 1)
+               ? table_fetch(t, o->op.rows, NULL, row)
+               : STATUS_OK;
 }
 
 /* Lock the table rows that make up a result row. *take: it still qualifies. */

@@ -357,30 +357,25 @@ static status target_of(struct level *lv, struct plan_modify *m)
     return write_plan_new(lv->p->c, lv->p->a, m->layout, &m->write);
 }
 
-static bool is_indexed(const struct table_layout *l, int16_t column)
-{
-    for (size_t i = 1; i < l->index_count; i++)
-        for (size_t k = 0; k < l->indexes[i].part_count; k++)
-            if (l->indexes[i].parts[k].column == column)
-                return true;
-    return l->has_expressions && !l->desc->columns[column - 1].dropped;
-}
-
 /* The scan has already read each row, so returning the indexed columns saves a DELETE a second
  * read. */
 static void want_indexed_columns(struct level *lv, struct plan_modify *m,
                                  const struct plan_node *input, struct exprs *want)
 {
-    int table = lv->q->target_table;
+    int   table = lv->q->target_table;
+    bool *is_indexed;
 
     if (m->kind != QUERY_DELETE || lv->q->returning_count > 0 || input->kind != PLAN_SCAN ||
         input->scan.table != table || input->scan.index != input->scan.layout->indexes ||
         input->scan.unique_point || m->layout->index_count == 1 ||
         lv->p->c->settings.no_bulk_deletes)
         return;
+    is_indexed = ARENA_ARRAY(lv->p->a, bool, m->layout->column_count + 1);
+    for (size_t i = 1; i < m->layout->index_count; i++)
+        index_mark_inputs(m->layout, &m->layout->indexes[i], is_indexed);
     m->indexed_columns = ARENA_ARRAY(lv->p->a, int16_t, m->layout->column_count);
     for (int16_t column = 1; (size_t)column <= m->layout->column_count; column++) {
-        if (!is_indexed(m->layout, column))
+        if (!is_indexed[column - 1] || m->layout->desc->columns[column - 1].dropped)
             continue;
         m->indexed_columns[m->indexed_count++] = column;
         exprs_add(lv->p->a, want, expr_column(lv->p->a, lv->q->tables[table], table, column));

@@ -4,6 +4,8 @@
 #include "sql/catalog/primary_key.h"
 #include "sql/catalog/replication/inline_log.h"
 #include "sql/replication/collector.h"
+#include "sql/table/large_values.h"
+#include "txn/historical.h"
 #include "txn/versions.h"
 
 void collector_init(struct collector *x, struct reorder *r, struct source_table *t)
@@ -25,13 +27,14 @@ void collector_scoped_end(struct collector *x)
 
 /* ---- one row ---- */
 
-status source_row_decode(struct source_table *t, struct arena *a, slice key, slice value,
+status source_row_decode(struct source_table *t, struct arena *a, slice key, slice value, hlc_ts ts,
                          struct source_row *out)
 {
     TRY_RETURN(source_table_prepare(t));
     out->table = t;
     table_row_init(t->layout, a, &out->row);
-    return table_decode_entry(t->layout, &t->layout->indexes[0], a, key, value, NULL, &out->row);
+    TRY_RETURN(table_decode_entry(t->layout, t->layout->indexes, a, key, value, NULL, &out->row));
+    return large_values_fetch_as_of(t->layout, txn_system_of(t->epoch->c.txn), ts, a, &out->row);
 }
 
 bool source_has_column(const struct table_desc *t, size_t position)
@@ -225,10 +228,10 @@ status collector_add_record(void *collector, hlc_ts ts, uint64_t position,
     arena_reset(x->scratch);
     if (row->old_key.len > 0)
         TRY_RETURN(source_row_decode(x->table, x->scratch, pb_slice(row->old_key),
-                                     pb_slice(row->old_value), &before));
+                                     pb_slice(row->old_value), ts - 1, &before));
     if (row->new_key.len > 0)
         TRY_RETURN(source_row_decode(x->table, x->scratch, pb_slice(row->new_key),
-                                     pb_slice(row->new_value), &after));
+                                     pb_slice(row->new_value), ts, &after));
     x->is_in_order = true;
     reorder_set_part(x->out, PART_LOG, position);
     return collector_add(x, x->scratch, ts, &before, &after);
@@ -293,9 +296,9 @@ static status add_entry(struct collector *x, hlc_ts ts, uint64_t position, slice
     reorder_set_part(x->out, x->is_in_order ? PART_LOG : PART_VERSIONS, position);
     arena_reset(x->scratch);
     if (older != NULL)
-        TRY_RETURN(source_row_decode(x->table, x->scratch, key, *older, &before));
+        TRY_RETURN(source_row_decode(x->table, x->scratch, key, *older, ts - 1, &before));
     if (newer != NULL)
-        TRY_RETURN(source_row_decode(x->table, x->scratch, key, *newer, &after));
+        TRY_RETURN(source_row_decode(x->table, x->scratch, key, *newer, ts, &after));
     if (changes_primary_key(x->table->desc, &before, &after)) {
         TRY_RETURN(collector_add(x, x->scratch, ts, &before, &(struct source_row){0}));
         before.table = NULL;

@@ -14,9 +14,9 @@ struct source_row {
     struct table_row     row;
 };
 
-/* Decode an entry of the primary index. The row borrows from `a`, the key and the value. */
+/* Decode an entry of the primary index, which was current at `ts`. The row borrows from `a`, the key and the value. */
 status MAY_YIELD source_row_decode(struct source_table *t, struct arena *a, slice key, slice value,
-                                   struct source_row *out) MUST_CHECK;
+                                   hlc_ts ts, struct source_row *out) MUST_CHECK;
 /* Clear r->table if the row fails the filter. */
 status MAY_YIELD source_row_filter(struct source_row *r, enum publish_action action,
                                    struct arena *a) MUST_CHECK;

@@ -9,6 +9,7 @@ struct comparer {
     struct collector     rows;
     struct source_table *old; /* NULL: all rows are inserts */
     hlc_ts               commit_ts;
+    hlc_ts               old_ts, next_ts; /* at which the two sides are read */
     enum comparison      how;
     bool                 has_all_rows;
 };
@@ -40,7 +41,8 @@ static status show_row(void *comparer, bool is_next, struct arena *a, slice key,
 
     buf_reset(&x->rows.after);
     if (x->old != NULL) {
-        TRY_RETURN(source_row_decode(is_next ? x->rows.table : x->old, a, key, value, &r));
+        TRY_RETURN(source_row_decode(is_next ? x->rows.table : x->old, a, key, value,
+                                     is_next ? x->next_ts : x->old_ts, &r));
         TRY_RETURN(source_row_put_tuple(x->rows.table, &r, AS_TEXT, &x->rows.after));
         TRY_RETURN(source_row_filter(&r, PUBLISH_UPDATE, a));
     }
@@ -83,12 +85,12 @@ static void identify(void *comparer, UNUSED bool is_next, slice image, struct bu
             buf_put_sized(out, v.data);
 }
 
-static status decode_payload(struct source_table *t, struct arena *a, slice payload,
+static status decode_payload(struct source_table *t, struct arena *a, slice payload, hlc_ts ts,
                              struct source_row *out)
 {
     slice key;
 
-    return take_sized(&payload, &key) ? source_row_decode(t, a, key, payload, out) : STATUS_OK;
+    return take_sized(&payload, &key) ? source_row_decode(t, a, key, payload, ts, out) : STATUS_OK;
 }
 
 /* The comparison pairs rows by their primary key or by their identity. If the two differ, one
@@ -105,8 +107,8 @@ static status add_difference(void *comparer, struct arena *a, struct diff_row ol
     struct comparer  *x = comparer;
     struct source_row before = {0}, after = {0};
 
-    TRY_RETURN(decode_payload(x->old, a, old.payload, &before));
-    TRY_RETURN(decode_payload(x->rows.table, a, next.payload, &after));
+    TRY_RETURN(decode_payload(x->old, a, old.payload, x->old_ts, &before));
+    TRY_RETURN(decode_payload(x->rows.table, a, next.payload, x->next_ts, &after));
     if (x->how == COMPARE_RESEND || splits_updates(x->rows.table)) {
         TRY_RETURN(collector_add(&x->rows, a, x->commit_ts, &before, &(struct source_row){0}));
         before.table = NULL;
@@ -172,6 +174,8 @@ static status run(struct comparer *x, struct reorder *r, struct source_table *t,
                              x};
     status              st;
 
+    x->old_ts = old.txn != NULL ? txn_read_ts(old.txn) : 0;
+    x->next_ts = next.txn != NULL ? txn_read_ts(next.txn) : 0;
     collector_init(&x->rows, r, t);
     st = storage_diff_run(&d);
     collector_scoped_end(&x->rows);

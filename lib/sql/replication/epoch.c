@@ -229,7 +229,7 @@ static status note_columns(const struct source_table *t, const char *text, struc
     if (text == NULL)
         return STATUS_OK;
     TRY_RETURN(bind_expression_text(&t->epoch->c, t->epoch->arena, text, t->desc, 0, -1, &e));
-    row_log_mark_columns(e, k->reads, t->desc->column_count);
+    expr_mark_columns(e, k->reads, t->desc->column_count);
     return STATUS_OK;
 }
 

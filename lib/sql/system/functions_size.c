@@ -103,7 +103,12 @@ FN(pg_relation_size)
 
 FN(pg_table_size)
 {
-    return relation_size(call, (uint32_t)args[0].i, false, out, null);
+    struct catalog_view     *v = call->context->catalog;
+    const struct index_desc *x;
+    const struct table_desc *t = find(v, (uint32_t)args[0].i, &x);
+
+    TRY_RETURN(relation_size(call, (uint32_t)args[0].i, false, out, null));
+    return t != NULL && x == NULL ? index_size(v, t, KEY_ID_LARGE_VALUES, &out->i) : STATUS_OK;
 }
 
 FN(pg_total_relation_size)

@@ -228,7 +228,7 @@ static void attribute_common(struct rows *r, uint32_t relation, int64_t number, 
     row_int(r, COLUMN_AT(pg_attribute, atttypmod), typmod);
     row_bool(r, COLUMN_AT(pg_attribute, attbyval), type != NULL && type->by_value);
     row_char(r, COLUMN_AT(pg_attribute, attalign), type != NULL ? type->align : 'i');
-    row_char(r, COLUMN_AT(pg_attribute, attstorage), type != NULL ? type->storage : 'p');
+    row_char(r, COLUMN_AT(pg_attribute, attstorage), type != NULL ? type->storage : STORAGE_PLAIN);
     row_char(r, COLUMN_AT(pg_attribute, attcompression), 0);
     row_bool(r, COLUMN_AT(pg_attribute, attnotnull), false);
     row_bool(r, COLUMN_AT(pg_attribute, atthasdef), false);
@@ -256,6 +256,8 @@ static status attributes_of_table(struct rows *r, const struct table_desc *t)
             continue;
         attribute_common(r, t->oid, c->number, c->name, c->dropped ? 0 : c->type, c->typmod,
                          c->dropped ? 0 : c->collation);
+        if (c->storage != 0)
+            row_char(r, COLUMN_AT(pg_attribute, attstorage), c->storage);
         row_bool(r, COLUMN_AT(pg_attribute, attnotnull), c->not_null);
         row_bool(r, COLUMN_AT(pg_attribute, atthasdef), has_default(c));
         row_char(r, COLUMN_AT(pg_attribute, attidentity), partition_identity(r->v, t, c)->identity);

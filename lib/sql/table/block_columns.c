@@ -66,16 +66,26 @@ static bool field_fits(const struct stored_column *f, const struct type *t)
     return false;
 }
 
+bool block_has_large_values(const struct column_block *b)
+{
+    return b->heads.greatest / 2 > COLUMN_TAIL_BASE;
+}
+
+static bool field_fits_table(const struct table_layout *l, const struct stored_column *f)
+{
+    if (f->number > COLUMN_TAIL_BASE)
+        return f->syntax == FIELD_SIXTEEN;
+    return f->number <= l->column_count && l->types[f->number - 1] != NULL &&
+           field_fits(f, l->types[f->number - 1]);
+}
+
 /* A wrong field boundary shifts all later fields, whether they are requested or not. */
 static bool fields_fit(const struct table_layout *l, const struct column_block *b, int last_wanted)
 {
     for (size_t i = column_block_field_zero(b) != NULL;
-         i < b->field_count && b->fields[i].number <= last_wanted; i++) {
-        const struct type *t = l->types[b->fields[i].number - 1];
-
-        if (t == NULL || !field_fits(&b->fields[i], t))
+         i < b->field_count && b->fields[i].number <= last_wanted; i++)
+        if (!field_fits_table(l, &b->fields[i]))
             return false;
-    }
     return true;
 }
 
@@ -352,22 +362,46 @@ status block_key_integers(const struct column_request *r, const struct column_bl
 
 /* ---- finding the columns ---- */
 
+/* The bounds of the column counts of a block's rows. */
+struct column_counts {
+    int64_t least, greatest;
+};
+
+static struct column_counts counts_of(const struct column_block *b)
+{
+    struct column_counts n = {b->heads.least / 2, b->heads.greatest / 2};
+
+    if (n.least > COLUMN_TAIL_BASE)
+        return (struct column_counts){n.least - COLUMN_TAIL_BASE, n.greatest - COLUMN_TAIL_BASE};
+    if (!block_has_large_values(b))
+        return n;
+    n.greatest = 0;
+    for (size_t pos = 0; pos < b->count; pos++) {
+        int64_t count = column_number(b, &b->heads, pos) / 2;
+
+        count -= count > COLUMN_TAIL_BASE ? COLUMN_TAIL_BASE : 0;
+        n = (struct column_counts){MIN(n.least, count), MAX(n.greatest, count)};
+    }
+    return n;
+}
+
 /* A row that was written before its column was added has the default, whereas a later row has
  * null. */
 static bool find_column(const struct column_request *r, const struct column_block *b,
-                        struct block_column *c)
+                        struct column_counts counts, struct block_column *c)
 {
     const struct table_layout  *l = r->layout;
     const struct stored_column *field = field_of(b, c->number);
     size_t                      at = (size_t)c->number - 1, part = part_of_key(r, c->number);
     bool                        is_in_key = part != SIZE_MAX || c->number == l->desc->region_column;
-    bool                        is_added = is_primary(r) && c->number > b->heads.least / 2;
+    bool                        is_added = is_primary(r) && c->number > counts.least;
 
     c->type = l->types[at];
     if (c->type == NULL || l->desc->columns[at].dropped ||
-        (is_in_key && (field != NULL || is_added)))
+        (is_in_key && (field != NULL || is_added)) ||
+        (block_has_large_values(b) && field_of(b, COLUMN_TAIL_BASE + c->number) != NULL))
         return false;
-    if (is_added && c->number > b->heads.greatest / 2) {
+    if (is_added && c->number > counts.greatest) {
         take_constant(l->missing[at], l->missing_null[at], c);
         return true;
     }
@@ -399,21 +433,30 @@ bool block_columns_match(const struct column_request *r, const struct column_blo
 {
     int last_wanted = 0;
 
-    for (size_t i = 0; i < r->count; i++)
-        last_wanted = MAX(last_wanted, r->columns[i]);
+    for (size_t i = 0; i < r->count; i++) {
+        int number = r->columns[i];
+
+        /* The last fields tell whether a value is stored apart. */
+        if (number > 0 && block_has_large_values(b) && r->layout->types[number - 1] != NULL &&
+            r->layout->types[number - 1]->datum_kind == DATUM_SLICE)
+            number = COLUMN_HEAD_MAX;
+        last_wanted = MAX(last_wanted, number);
+    }
     return fields_fit(r->layout, b, last_wanted);
 }
 
 bool block_columns_find(const struct column_request *r, const struct column_block *b,
                         struct block_column *out)
 {
+    struct column_counts counts = counts_of(b);
+
     for (size_t i = 0; i < r->count; i++) {
         out[i] = (struct block_column){.number = r->columns[i], .origin = ORIGIN_KEY};
         if (r->columns[i] == TABLE_OID_COLUMN)
             take_constant((datum){.i = r->layout->desc->oid}, false, &out[i]);
         else if (r->columns[i] != ROW_KEY_COLUMN &&
                  !(r->columns[i] == ROW_WRITER_COLUMN ? find_writer(b, &out[i])
-                                                      : find_column(r, b, &out[i])))
+                                                      : find_column(r, b, counts, &out[i])))
             return false;
     }
     return true;

@@ -62,6 +62,9 @@ struct block_column {
 /* Whether the entries of the index can be read column by column at all. */
 bool block_columns_serve(const struct column_request *r);
 
+/* Whether a row of the block may refer to large values. Their columns cannot be read directly. */
+bool block_has_large_values(const struct column_block *b);
+
 /* Whether the block's field boundaries match the table, as far as the request needs them. */
 bool block_columns_match(const struct column_request *r, const struct column_block *b);
 

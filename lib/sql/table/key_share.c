@@ -27,11 +27,13 @@ static status return_to_snapshot(struct table *t, slice seen_key, struct arena *
 
     table_row_init(l, a, &seen);
     TRY_RETURN(table_get(t, seen_key, a, NULL, &seen, &found));
+    TRY_RETURN(table_fetch(t, a, NULL, row));
     if (!found || !has_same_keys(l, &seen, row))
         return STATUS_OK;
     memcpy(row->values, seen.values, l->column_count * sizeof *row->values);
     memcpy(row->nulls, seen.nulls, l->column_count * sizeof *row->nulls);
     row->writer = seen.writer;
+    row->large = seen.large;
     lock->changed = false;
     return STATUS_OK;
 }
@@ -50,7 +52,7 @@ status table_share_row_key(struct table *t, slice *row_key, enum lock_wait wait,
         lock->found = !row_is_successor(lock->value); /* version 2 leaves no move marker */
     if (lock->found) {
         *row_key = slice_from(key, primary->prefix.size);
-        TRY_RETURN(table_decode_entry(t->layout, primary, a, key, lock->value, NULL, row));
+        TRY_RETURN(decode_locked(t, a, key, lock, row));
     }
     if (lock->found && lock->changed && slice_eq(*row_key, seen_key))
         TRY_RETURN(return_to_snapshot(t, seen_key, a, row, lock));

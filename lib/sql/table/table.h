@@ -18,6 +18,14 @@
  * count that is padded with a zero byte marks a successor: a row whose transaction had deleted a
  * row with the same key.
  *
+ * From cluster version 6, a row may store values apart (large_values.h). Its count is then raised
+ * by COLUMN_TAIL_BASE, and it ends with a reference for each such value, numbered likewise:
+ *
+ *     varint column number delta | size u32 | XXH3 u64 | column u16 | offset u16
+ *
+ * The offset is that of `size` from the start of the references. So a reader finds them from the
+ * row's end, without decoding the values before.
+ *
  * Secondary indexes: each part is a marker byte (1 nulls first, 2 value, 3 nulls last), then the
  * value's key bytes, inverted if descending. The primary key's bytes follow the parts. If the index
  * is unique and no part is null, they begin the value instead, with a length prefix. The rest of
@@ -118,9 +126,11 @@ struct table_layout {
     size_t                   index_count;
     struct index_layout     *indexes;
     struct region_partitions region_partitions; /* sorted; see table_regions.h */
-    bool                     has_expressions;   /* any expression part, predicate or exclusion */
-    bool                     has_inverted;      /* a row may have any number of entries */
-    bool                     omits_missing;     /* new rows end before values equal to `missing` */
+    uint16_t                *large_columns;     /* number - 1 of those that may be stored apart */
+    size_t                   large_column_count;
+    bool                     has_expressions; /* any expression part, predicate or exclusion */
+    bool                     has_inverted;    /* a row may have any number of entries */
+    bool                     omits_missing;   /* new rows end before values equal to `missing` */
 };
 
 /* Build the layout of a stored table in `a`; the descriptor is borrowed. Binds index expressions
@@ -141,6 +151,8 @@ struct table_row {
     bool    *nulls;
     slice    key;    /* the primary key's bytes after the index prefix: the row's identity */
     uint32_t writer; /* of this version; 0: not stored. Set by reading or writing the row itself */
+    /* NULL: the stored row has all its values. A changed copy of a row shares this. */
+    struct large_refs *large;
 };
 
 /* Allocate an all-null row of the table in `a`. */
@@ -149,6 +161,12 @@ void table_row_init(const struct table_layout *l, struct arena *a, struct table_
 /* Rewrite a standalone expression in place, so that its column references become slots of such a
  * row. */
 void expr_over_row(struct arena *a, const struct table_desc *t, struct expr **e);
+
+/* Mark the columns that the index's parts and predicate read, by number - 1. */
+void index_mark_inputs(const struct table_layout *l, const struct index_layout *ix, bool *marks);
+/* The same for an expression over a table's columns, or over the slots of its row. Slots beyond
+ * `count` are ignored. Accepts NULL. */
+void expr_mark_columns(const struct expr *e, bool *marks, size_t count);
 
 /* Whether two values have the same bytes: 1.0 and 1.00 are equal, but not the same. */
 bool table_same_image(const struct type *t, datum a, datum b);
@@ -184,7 +202,8 @@ void table_encode_part(const struct layout_part *p, bool primary, datum value, b
 
 /* Decode a primary or secondary entry into `row`: the columns with wanted[i], or all if `wanted` is
  * NULL. A secondary index yields only the columns that it covers. Sets row->key. Slices point into
- * the key and value, or into `a` if a value must be rebuilt. CORRUPT if the bytes are malformed. */
+ * the key and value, or into `a` if a value must be rebuilt. Large values stay unfetched
+ * (large_values.h). CORRUPT if the bytes are malformed. */
 status table_decode_entry(const struct table_layout *l, const struct index_layout *ix,
                           struct arena *a, slice key, slice value, const bool *wanted,
                           struct table_row *row) MUST_CHECK;
@@ -193,6 +212,9 @@ status table_decode_entry(const struct table_layout *l, const struct index_layou
  * writes. */
 status table_get(struct table *t, slice row_key, struct arena *a, const bool *wanted,
                  struct table_row *row, bool *found) MUST_CHECK;
+/* The same, but large values stay unfetched. So they do in all functions that lock a row. */
+status table_get_stored(struct table *t, slice row_key, struct arena *a, const bool *wanted,
+                        struct table_row *row, bool *found) MUST_CHECK;
 
 /* Whether `key` is the whole key that this node computes for `row`, which must have all its
  * columns. */
@@ -285,7 +307,8 @@ status table_insert_or_find(struct table *t, struct table_row *row,
                             struct table_conflict *out) MUST_CHECK;
 
 /* Replace the row at old->key, which the caller has locked. If the primary key changes, the row
- * moves and row->key is set to the new key. */
+ * moves and row->key is set to the new key. `old` was read from the table. Both may have unfetched
+ * values, and any that get fetched are valid as long as the key. */
 status table_update(struct table *t, const struct table_row *old, struct table_row *row) MUST_CHECK;
 status table_delete(struct table *t, const struct table_row *old) MUST_CHECK;
 /* Set the row of this primary key, or delete it, as txn_write_covered() does. The table has no

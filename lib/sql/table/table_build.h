@@ -17,7 +17,7 @@
 
 #include "sql/table/table.h"
 
-/* Append the value of the row in the primary index. */
+/* Append the value of the row in the primary index, with all its values, which are fetched. */
 void row_encode_value(const struct table_layout *l, const struct table_row *row, struct buf *out);
 
 /* ---- reading a table in chunks ---- */

@@ -6,6 +6,7 @@
 #include <xxhash.h>
 
 #include "env/env.h"
+#include "range/keys.h"
 #include "sql/catalog/database_traits.h"
 #include "sql/eval/services.h"
 #include "sql/routine_calls.h"
@@ -61,6 +62,16 @@ static const char *describe_row(struct checker *k)
     return arena_strdup(k->results, buf_cstr(&text));
 }
 
+/* The position after the last index stands for the large values. */
+static const char *name_of(const struct checker *k, size_t index)
+{
+    const struct table_desc *t = k->t->layout->desc;
+
+    if (index == t->index_count)
+        return "(large values)";
+    return index > 0 ? arena_strdup(k->results, t->indexes[index].name) : NULL;
+}
+
 /* `has_row`: k->row has the primary key. */
 static void note(struct checker *k, enum index_problem problem, size_t index, slice key,
                  bool has_row)
@@ -73,12 +84,11 @@ static void note(struct checker *k, enum index_problem problem, size_t index, sl
     }
     if (is_full(k))
         return;
-    c->differences[c->difference_count++] = (struct index_difference){
-        .problem = problem,
-        .index =
-            index > 0 ? arena_strdup(k->results, k->t->layout->desc->indexes[index].name) : NULL,
-        .key = arena_copy(k->results, key),
-        .row = has_row ? describe_row(k) : NULL};
+    c->differences[c->difference_count++] =
+        (struct index_difference){.problem = problem,
+                                  .index = name_of(k, index),
+                                  .key = arena_copy(k->results, key),
+                                  .row = has_row ? describe_row(k) : NULL};
 }
 
 /* ---- entries ---- */
@@ -185,14 +195,43 @@ static status visit_expected(struct checker *k, size_t index, const struct expec
     return STATUS_OK;
 }
 
+static bool checks_large_values(const struct checker *k)
+{
+    return k->c->index_oid == 0;
+}
+
+/* Fetching the values of k->row shows that none is missing. Their keys go to the buckets, to find
+ * those without a row. */
+static status visit_large_refs(struct checker *k, bool *is_sound)
+{
+    struct large_ref ref;
+    status           st = table_fetch(k->t, k->t->scratch, NULL, &k->row);
+
+    *is_sound = status_code(st) != ST_CORRUPT;
+    if (*is_sound)
+        TRY_RETURN(st);
+    st_clear(st);
+    for (slice rest = k->row.large->bytes;
+         checks_large_values(k) && !k->is_second_pass && large_ref_take(&rest, &ref);) {
+        slice    key = large_value_key(k->t->layout, k->t->scratch, k->row.key, ref.column);
+        uint64_t hash = XXH3_64bits(key.data, key.size);
+
+        k->buckets[hash % BUCKETS] += hash;
+    }
+    return STATUS_OK;
+}
+
 static status visit_row(struct checker *k, slice key, slice value)
 {
     const struct table_desc *d = k->t->layout->desc;
+    bool                     has_key = decode(k, 0, key, value), is_sound = has_key;
 
     k->c->rows += !k->is_second_pass;
-    if (!decode(k, 0, key, value)) {
+    if (has_key && k->row.large != NULL)
+        TRY_RETURN(visit_large_refs(k, &is_sound));
+    if (!is_sound) {
         if (!k->is_second_pass)
-            note(k, INDEX_ROW_DAMAGED, 0, key, false);
+            note(k, INDEX_ROW_DAMAGED, 0, key, has_key);
         return STATUS_OK;
     }
     for (size_t i = 1; i < d->index_count; i++)
@@ -224,6 +263,13 @@ static status look_up_row(struct checker *k, size_t index, slice key)
     TRY_RETURN(txn_get(t->txn, buf_slice(&t->key_old), t->scratch, &value, &found));
     if (found && !decode(k, 0, buf_slice(&t->key_old), value))
         return STATUS_OK; /* the first pass has noted the row */
+    status st = found ? table_fetch(t, t->scratch, NULL, &k->row) : STATUS_OK;
+
+    if (status_code(st) == ST_CORRUPT) { /* likewise */
+        st_clear(st);
+        return STATUS_OK;
+    }
+    TRY_RETURN(st);
     k->unclaimed = key;
     if (found)
         TRY_RETURN(expect_entries(k, index, claim_entry));
@@ -245,6 +291,27 @@ static status visit_entry(struct checker *k, size_t index, slice key, slice valu
         note(k, INDEX_ENTRY_SURPLUS, index, key, false);
     else if (k->buckets[hash % BUCKETS] != 0)
         return look_up_row(k, index, key);
+    return STATUS_OK;
+}
+
+static status visit_large_value(struct checker *k, slice key)
+{
+    struct table    *t = k->t;
+    uint64_t         hash = XXH3_64bits(key.data, key.size);
+    slice            row_key = slice_from(key, key_group(key).size), row = SLICE_EMPTY;
+    struct large_ref ref;
+
+    if (!k->is_second_pass)
+        k->buckets[hash % BUCKETS] -= hash;
+    if (!k->is_second_pass || k->buckets[hash % BUCKETS] == 0)
+        return STATUS_OK;
+    buf_set(&t->key_old, t->layout->indexes[0].prefix);
+    buf_append(&t->key_old, row_key.data, row_key.size - MIN(row_key.size, sizeof(uint16_t)));
+    TRY_RETURN(txn_get(t->txn, buf_slice(&t->key_old), t->scratch, &row, &(bool){false}));
+    for (slice rest = row_large_refs(row); large_ref_take(&rest, &ref);)
+        if (ref.column == large_key_column(row_key))
+            return STATUS_OK;
+    note(k, INDEX_ENTRY_SURPLUS, t->layout->index_count, key, false);
     return STATUS_OK;
 }
 
@@ -295,23 +362,52 @@ static status visit_all(struct checker *k, size_t index, struct txn_cursor *curs
             return status_new(ST_CANCELLED, "the check was cancelled");
         arena_reset(k->t->scratch);
         TRY_RETURN(txn_cursor_next(cursor, &key, &value));
-        if (!visit_tree_key(k, index, key))
+        if (index == k->t->layout->index_count)
+            TRY_RETURN(visit_large_value(k, key));
+        else if (!visit_tree_key(k, index, key))
             TRY_RETURN(index == 0 ? visit_row(k, key, value) : visit_entry(k, index, key, value));
     }
     return STATUS_OK;
+}
+
+static struct txn_scan scan_of_large_values(const struct checker *k, const struct table_desc *d)
+{
+    SCOPED(buf) struct buf prefix = {.heap = arena_heap(k->arena)};
+
+    key_append_index(&prefix, d->storage_id, KEY_ID_LARGE_VALUES);
+    return (struct txn_scan){.start = arena_copy(k->arena, buf_slice(&prefix)),
+                             .end = key_prefix_end(k->arena, buf_slice(&prefix))};
+}
+
+static status has_large_values(const struct checker *k, const struct table_desc *d, bool *out)
+{
+    struct txn_scan    scan = scan_of_large_values(k, d);
+    struct txn_cursor *cursor;
+    status             st;
+
+    scan.limit_hint = 1;
+    TRY_RETURN(txn_scan_open(k->context->txn, &scan, &cursor));
+    st = txn_cursor_next(cursor, &(slice){0}, &(slice){0});
+    txn_cursor_close(cursor);
+    *out = st_ok(st);
+    return st == STATUS_NO_DATA ? STATUS_OK : st;
 }
 
 static status run_pass(struct checker *k)
 {
     const struct table_layout *l = k->t->layout;
 
-    for (size_t i = 0; i < l->index_count; i++) {
+    for (size_t i = 0; i < l->index_count + checks_large_values(k); i++) {
         struct txn_cursor *cursor;
+        struct txn_scan    scan;
         status             st;
 
-        if (i > 0 && !is_checked(k, l->indexes[i].desc))
+        if (i > 0 && i < l->index_count && !is_checked(k, l->indexes[i].desc))
             continue;
-        TRY_RETURN(table_scan_open(k->t, &(struct table_scan){.index = &l->indexes[i]}, &cursor));
+        scan = i < l->index_count
+                   ? table_scan_bounds(k->t, &(struct table_scan){.index = &l->indexes[i]})
+                   : scan_of_large_values(k, l->desc);
+        TRY_RETURN(txn_scan_open(k->t->txn, &scan, &cursor));
         st = visit_all(k, i, cursor);
         txn_cursor_close(cursor);
         if (st != STATUS_NO_DATA)
@@ -334,11 +430,15 @@ static status run_passes(struct checker *k)
 static status compare(struct checker *k, const struct table_desc *d)
 {
     const struct table_layout *l;
+    bool                       reads_rows;
 
     k->c->indexes = k->c->rows = k->c->difference_count = 0;
     for (size_t i = 1; d != NULL && i < d->index_count; i++)
         k->c->indexes += is_checked(k, &d->indexes[i]);
-    if (d == NULL || (k->c->indexes == 0 && !k->needs_rows))
+    reads_rows = d != NULL && (k->c->indexes > 0 || k->needs_rows);
+    if (d != NULL && !reads_rows && d->index_count > 0 && checks_large_values(k))
+        TRY_RETURN(has_large_values(k, d, &reads_rows));
+    if (!reads_rows)
         return STATUS_OK;
     k->version = d->version;
     TRY_RETURN(table_layout_new(k->context, k->arena, d, &l));

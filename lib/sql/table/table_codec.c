@@ -9,6 +9,8 @@
 #include "sql/table/vector/check.h"
 #include "sql/table/table_key_head.h"
 #include "sql/types/tid.h"
+#include "storage/columns.h"
+#include "txn/covered.h"
 
 static void invert(char *p, size_t size)
 {
@@ -160,13 +162,14 @@ static size_t count_without_missing(const struct table_layout *l, const struct t
     return count;
 }
 
-void row_encode_value(const struct table_layout *l, const struct table_row *row, struct buf *out)
+/* Returns the number of the last column that it has written. `apart` may be NULL. */
+static ALWAYS_INLINE size_t put_fields(const struct table_layout *l, const struct table_row *row,
+                                       size_t count, const struct large_column *apart,
+                                       struct buf *out)
 {
     const struct index_layout *primary = &l->indexes[0];
-    size_t count = UNLIKELY(l->omits_missing) ? count_without_missing(l, row) : l->column_count;
-    size_t last = 0;
+    size_t                     last = 0;
 
-    buf_put_varint(out, count);
     if (row->writer != 0) {
         char *field = buf_reserve(out, WRITER_FIELD_SIZE);
 
@@ -176,14 +179,118 @@ void row_encode_value(const struct table_layout *l, const struct table_row *row,
     }
     for (size_t i = 0; i < count; i++) {
         if (row->nulls[i] || l->types[i] == NULL || l->desc->columns[i].dropped ||
-            is_dividing(l, i))
+            is_dividing(l, i) || (apart != NULL && apart[i].state != LARGE_NONE))
             continue;
         const struct layout_part *part = part_of_column(primary, i);
 
         if (part == NULL || part_is_inexact(part, row->values[i]))
             put_column(l, i, row->values[i], &last, out);
     }
+    return last;
 }
+
+void row_encode_value(const struct table_layout *l, const struct table_row *row, struct buf *out)
+{
+    size_t count = UNLIKELY(l->omits_missing) ? count_without_missing(l, row) : l->column_count;
+
+    buf_put_varint(out, count);
+    (void)put_fields(l, row, count, NULL, out);
+}
+
+/* ---- references to large values ---- */
+
+enum { REF_SIZE = 16, REF_HASH_AT = 4, REF_COLUMN_AT = 12, REF_OFFSET_AT = 14 };
+
+/* `start` is the position of the row's first reference in `out`. */
+static void put_ref(struct large_ref ref, size_t start, size_t *last, struct buf *out)
+{
+    size_t number = COLUMN_TAIL_BASE + ref.column + 1;
+    char  *bytes;
+
+    buf_put_varint(out, number - *last);
+    *last = number;
+    bytes = buf_reserve(out, REF_SIZE);
+    put_u32le(bytes, ref.size);
+    put_u64le(bytes + REF_HASH_AT, ref.hash);
+    put_u16le(bytes + REF_COLUMN_AT, (uint16_t)(ref.column + 1));
+    put_u16le(bytes + REF_OFFSET_AT, (uint16_t)(out->size - start));
+    buf_advance(out, REF_SIZE);
+}
+
+void row_encode_with_refs(const struct table_layout *l, const struct table_row *row,
+                          const struct large_column *columns, struct buf *out)
+{
+    size_t last, start;
+
+    buf_put_varint(out, COLUMN_TAIL_BASE + l->column_count);
+    last = put_fields(l, row, l->column_count, columns, out);
+    start = out->size;
+    for (size_t i = 0; i < l->column_count; i++)
+        if (columns[i].state != LARGE_NONE)
+            put_ref(columns[i].ref, start, &last, out);
+}
+
+bool large_ref_take(slice *bytes, struct large_ref *out)
+{
+    uint64_t delta;
+    slice    ref;
+
+    if (!take_varint(bytes, &delta) || !take_bytes(bytes, REF_SIZE, &ref))
+        return false;
+    *out = (struct large_ref){(size_t)get_u16le(ref.data + REF_COLUMN_AT) - 1, get_u32le(ref.data),
+                              get_u64le(ref.data + REF_HASH_AT)};
+    return true;
+}
+
+/* The references have ascending columns, and sizes that a value can have. */
+static bool refs_are_sound(slice refs, uint64_t known)
+{
+    struct large_ref ref;
+
+    for (size_t least = 0; refs.size > 0; least = ref.column + 1)
+        if (!large_ref_take(&refs, &ref) || ref.column < least || ref.column >= known ||
+            ref.size == 0 || ref.size > TXN_VALUE_SIZE_MAX)
+            return false;
+    return true;
+}
+
+static NOINLINE bool take_refs(slice *fields, uint64_t *known, slice *refs)
+{
+    size_t size;
+
+    *known -= COLUMN_TAIL_BASE;
+    if (fields->size < REF_SIZE)
+        return false;
+    size = get_u16le(fields->data + fields->size - REF_SIZE + REF_OFFSET_AT) + (size_t)REF_SIZE;
+    if (size > fields->size)
+        return false;
+    fields->size -= size;
+    *refs = slice_make(fields->data + fields->size, size);
+    return refs_are_sound(*refs, *known);
+}
+
+/* Consume the column count from the start of a row, and the references from its end. */
+static ALWAYS_INLINE bool take_count(slice *row, uint64_t *known, slice *refs)
+{
+    *refs = SLICE_EMPTY;
+    return take_varint(row, known) &&
+           (LIKELY(*known <= COLUMN_TAIL_BASE) || take_refs(row, known, refs));
+}
+
+slice row_large_refs(slice stored)
+{
+    uint64_t known;
+    slice    refs;
+
+    return take_count(&stored, &known, &refs) ? refs : SLICE_EMPTY;
+}
+
+bool row_column_count(slice stored, uint64_t *out)
+{
+    return take_count(&stored, out, &(slice){0});
+}
+
+/* ---- successors ---- */
 
 /* Where the column count of a row ends. */
 static size_t count_last_byte(slice value)
@@ -469,12 +576,23 @@ static bool skip_value(const struct type *t, slice *in)
     }
 }
 
+/* Append the references of the first `count` columns, after the field `last`. */
+static void put_refs_below(slice refs, size_t count, size_t last, struct buf *out)
+{
+    size_t           start = out->size;
+    struct large_ref ref;
+
+    while (large_ref_take(&refs, &ref) && ref.column < count)
+        put_ref(ref, start, &last, out);
+}
+
 slice table_trim_row(const struct table_desc *t, slice row, struct buf *scratch)
 {
-    slice    columns = row, rest, next;
-    uint64_t known, delta, number = 0;
+    slice            columns = row, rest, next, refs;
+    uint64_t         known, delta, number = 0;
+    struct large_ref first;
 
-    if (!take_varint(&columns, &known) || LIKELY(known <= t->column_count))
+    if (!take_count(&columns, &known, &refs) || LIKELY(known <= t->column_count))
         return row;
     rest = columns;
     (void)take_writer(&rest);
@@ -486,10 +604,49 @@ slice table_trim_row(const struct table_desc *t, slice row, struct buf *scratch)
         if (type == NULL || !skip_value(type, &next))
             return row; /* its reader reports the damage */
     }
+    bool keeps_refs =
+        large_ref_take(&(slice){refs.data, refs.size}, &first) && first.column < t->column_count;
+
     buf_reset(scratch);
-    buf_put_varint(scratch, t->column_count);
+    buf_put_varint(scratch, t->column_count + (keeps_refs ? COLUMN_TAIL_BASE : 0));
     buf_append(scratch, columns.data, columns.size - rest.size);
+    put_refs_below(refs, t->column_count, (size_t)number, scratch);
     return buf_slice(scratch);
+}
+
+status row_merge_large(const struct table_layout *l, slice stored, const datum *values,
+                       struct buf *out)
+{
+    slice            fields = stored, refs, start;
+    uint64_t         known, delta, number = 0;
+    size_t           last = 0;
+    struct large_ref ref;
+
+    if (!take_count(&fields, &known, &refs))
+        return corrupt(l, "row");
+    if (refs.size == 0) {
+        buf_append_slice(out, stored);
+        return STATUS_OK;
+    }
+    buf_put_varint(out, MIN(known, l->column_count));
+    start = fields;
+    (void)take_writer(&fields);
+    buf_append(out, start.data, start.size - fields.size);
+    for (bool has_ref = large_ref_take(&refs, &ref);;) {
+        number = take_varint(&fields, &delta) ? number + delta : UINT64_MAX;
+        for (; has_ref && ref.column < MIN(number, l->column_count);
+             has_ref = large_ref_take(&refs, &ref))
+            put_column(l, ref.column, values[ref.column], &last, out);
+        if (number > l->column_count)
+            return STATUS_OK;
+        start = fields;
+        if (number <= last || l->types[number - 1] == NULL ||
+            !skip_value(l->types[number - 1], &fields))
+            return corrupt(l, "row");
+        buf_put_varint(out, number - last);
+        buf_append(out, start.data, start.size - fields.size);
+        last = (size_t)number;
+    }
 }
 
 /* The last requested column, counting from 1; 0 if there is none. */
@@ -502,12 +659,33 @@ static uint64_t last_wanted(const struct table_layout *l, const bool *wanted)
     return n;
 }
 
-static status decode_value(const struct table_layout *l, slice value, const bool *wanted,
-                           bool is_row, struct table_row *row)
+static NOINLINE status decode_refs(const struct table_layout *l, struct arena *a, slice refs,
+                                   const bool *wanted, struct table_row *row)
+{
+    struct large_ref ref;
+
+    row->large = ARENA_NEW(a, struct large_refs);
+    *row->large = (struct large_refs){row->key, refs, VERSION_SEEN};
+    while (large_ref_take(&refs, &ref) && ref.column < l->column_count) {
+        size_t at = ref.column;
+
+        if ((wanted != NULL && !wanted[at]) || l->desc->columns[at].dropped)
+            continue;
+        if (l->types[at] == NULL || l->types[at]->datum_kind != DATUM_SLICE || !row->nulls[at])
+            return corrupt(l, "row");
+        row->values[at].s = slice_make(NULL, ref.size);
+        row->nulls[at] = false;
+    }
+    return STATUS_OK;
+}
+
+static status decode_value(const struct table_layout *l, struct arena *a, slice value,
+                           const bool *wanted, bool is_row, struct table_row *row)
 {
     uint64_t known, delta, number = 0, last = last_wanted(l, wanted);
+    slice    refs;
 
-    if (!take_varint(&value, &known))
+    if (!take_count(&value, &known, &refs))
         return corrupt(l, "row");
     row->writer = is_row ? take_writer(&value) : 0;
     while (value.size > 0 && number < last) {
@@ -540,7 +718,7 @@ static status decode_value(const struct table_layout *l, slice value, const bool
         row->values[i] = l->missing[i];
         row->nulls[i] = l->missing_null[i];
     }
-    return STATUS_OK;
+    return UNLIKELY(refs.size > 0) ? decode_refs(l, a, refs, wanted, row) : STATUS_OK;
 }
 
 static bool wants_key(const struct table_layout *l, const struct index_layout *ix,
@@ -565,6 +743,7 @@ status table_decode_entry(const struct table_layout *l, const struct index_layou
     if (!slice_starts_with(key, ix->prefix))
         return corrupt(l, "key");
     memset(row->nulls, true, l->column_count);
+    row->large = NULL;
     if (UNLIKELY(index_is_inverted(ix->desc))) {
         if (ix->space == NULL)
             TRY_RETURN(term_entry_row_key(ix, key, value, &row->key));
@@ -578,7 +757,7 @@ status table_decode_entry(const struct table_layout *l, const struct index_layou
         row->key = key;
         if (wants_key(l, ix, wanted) && (ix->part_count > 0 || table_has_regions(l)))
             TRY_RETURN(decode_parts(l, ix, a, &key, row, &has_null));
-        return decode_value(l, value, wanted, true, row);
+        return decode_value(l, a, value, wanted, true, row);
     }
     TRY_RETURN(decode_parts(l, ix, a, &key, row, &has_null));
     if (entry_key_is_unique(ix, has_null)) {
@@ -591,5 +770,5 @@ status table_decode_entry(const struct table_layout *l, const struct index_layou
 
     if (primary->part_count > 0 && wants_key(l, primary, wanted))
         TRY_RETURN(decode_parts(l, primary, a, &pk, row, &has_null));
-    return decode_value(l, value, wanted, false, row);
+    return decode_value(l, a, value, wanted, false, row);
 }

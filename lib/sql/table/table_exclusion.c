@@ -161,8 +161,8 @@ static status get_current(struct table *t, slice row_key, struct table_row *row,
     st = txn_cursor_next(cursor, &key, &value);
     *found = st_ok(st);
     if (*found)
-        st = table_decode_entry(t->layout, scan.index, t->scratch, arena_copy(t->scratch, key),
-                                arena_copy(t->scratch, value), NULL, row);
+        st = table_decode_at(t, cursor, scan.index, t->scratch, arena_copy(t->scratch, key),
+                             arena_copy(t->scratch, value), NULL, row);
     txn_cursor_close(cursor);
     return st == STATUS_NO_DATA ? STATUS_OK : st;
 }
@@ -468,13 +468,12 @@ static status keep_rows(struct verification *verification, struct arena *a)
     while (st_ok(st = txn_cursor_next(cursor, &key, &value))) {
         struct table_row *row = ARENA_NEW(a, struct table_row);
 
-        size += 2 * key.size + value.size + KEPT_ROW_SIZE +
-                t->layout->desc->column_count * sizeof(datum);
-        if (size > size_max)
+        size += KEPT_ROW_SIZE;
+        if (size + arena_size(a) + value.size > size_max)
             break;
         table_row_init(t->layout, a, row);
-        st = table_decode_entry(t->layout, scan.index, a, arena_copy(a, key), arena_copy(a, value),
-                                NULL, row);
+        st = table_decode_at(t, cursor, scan.index, a, arena_copy(a, key), arena_copy(a, value),
+                             NULL, row);
         if (st_ok(st)) {
             hmap_put(&verification->rows, row->key, row);
             st = sql_maybe_yield(t->c);

@@ -12,6 +12,9 @@ typedef status MAY_YIELD table_feed_fn(void *arg, table_row_fn *put, void *put_a
 status MAY_YIELD table_fill_from(struct table *t, size_t size_max, table_feed_fn *feed, void *arg)
     MUST_CHECK;
 
+/* The number of columns that the writer of a stored row knew. False: the row is damaged. */
+bool row_column_count(slice stored, uint64_t *out);
+
 /* A stored row without the columns whose definitions a recovery has lost. */
 slice table_trim_row(const struct table_desc *t, slice row, struct buf *scratch);
 

@@ -4,6 +4,7 @@
 
 #include "sql/table/entry_batch.h"
 #include "sql/eval/eval.h"
+#include "sql/table/large_values.h"
 #include "sql/table/table_build.h"
 #include "sql/table/table_regions.h"
 #include "sql/table/terms.h"
@@ -37,6 +38,9 @@ struct table {
     size_t                       unique_size;
     struct region_partitions     local_first; /* all region partitions; computed on demand */
     struct known_tree           *known_trees; /* vector/entries.c; by index and region, or NULL */
+    /* large_writes.c; by index */
+    bool                       **index_inputs; /* computed on demand */
+    bool                        *untouched;    /* by this row's change, so skip it; may be NULL */
     /* table_prefetch.c */
     struct txn_duplicate_handler objector;
     uint64_t                     duplicate_tag;
@@ -113,6 +117,10 @@ static inline enum lock_keep table_row_keep(const struct table *t)
     return txn_isolation(t->txn) == TXN_READ_COMMITTED ? LOCK_KEEP_IF_FOUND : LOCK_KEEP;
 }
 
+/* Decode the row that a locking read has found at the whole `key`. */
+status decode_locked(struct table *t, struct arena *a, slice key, const struct txn_row *lock,
+                     struct table_row *row) MUST_CHECK;
+
 /* With its bounds in t->key and t->key_old. */
 struct txn_scan table_scan_bounds(struct table *t, const struct table_scan *s);
 
@@ -137,6 +145,54 @@ slice key_in_region(const struct index_layout *ix, slice key, slice label, struc
 
 /* table_exclusion.c */
 bool operator_is_equality(uint32_t oid);
+
+/* ---- large values ---- */
+
+struct large_column {
+    enum { LARGE_NONE, LARGE_KEPT, LARGE_WRITTEN } state;
+    struct large_ref ref;
+};
+
+/* What a new version of a row stores apart; in t->scratch. */
+struct large_plan {
+    const struct large_refs *old;     /* of the version before; may be NULL */
+    struct large_column     *columns; /* NULL: neither version has such a value */
+};
+
+/* table_codec.c */
+/* The references of a stored row; empty if it has none. */
+slice  row_large_refs(slice stored);
+void   row_encode_with_refs(const struct table_layout *l, const struct table_row *row,
+                            const struct large_column *columns, struct buf *out);
+/* Append a stored row, with `values` (by column) in place of its references. */
+status row_merge_large(const struct table_layout *l, slice stored, const datum *values,
+                       struct buf *out) MUST_CHECK;
+
+uint64_t large_value_hash(slice value);
+void     layout_large_columns(struct arena *a, struct table_layout *l);
+
+/* Encode a row that has its key into t->value. `old` may be NULL. */
+status MAY_YIELD large_plan_row(struct table *t, const struct table_row *old,
+                                const struct table_row *row, struct large_plan *p) MUST_CHECK;
+/* For an `old` with large values: set t->untouched, and fetch what the other indexes need. `row`
+ * and `p` are NULL for a deletion. */
+status MAY_YIELD large_prepare_indexes(struct table *t, const struct table_row *old,
+                                       const struct table_row *row, const struct large_plan *p)
+    MUST_CHECK;
+/* Write and remove the values. Afterwards those of the old row cannot be fetched. */
+status MAY_YIELD large_write(struct table *t, const struct large_plan *p,
+                             const struct table_row *row) MUST_CHECK;
+/* Iterate over the values to write, for a caller that writes them itself. Start with column 0. */
+bool large_next_written(struct table *t, const struct large_plan *p, const struct table_row *row,
+                        size_t *column, slice *key, slice *value);
+/* Remove a row's values, except for the columns that have one in `stay`, which may be NULL. */
+status MAY_YIELD large_remove(struct table *t, const struct large_refs *old,
+                              const struct large_column *stay) MUST_CHECK;
+
+static inline bool index_is_untouched(const struct table *t, size_t index)
+{
+    return UNLIKELY(t->untouched != NULL) && t->untouched[index];
+}
 
 /* ---- table_terms.c: inverted indexes ---- */
 
@@ -182,7 +238,7 @@ struct stored_entry {
     slice key, value;
     bool  is_unique; /* the key does not contain the row's key */
 };
-/* For any ordered index, the primary one too. `row` may be NULL. */
+/* For an ordered secondary index. `row` may be NULL. */
 status entry_of_row(struct table *t, size_t index, const struct table_row *row,
                     struct stored_entry *out) MUST_CHECK;
 

@@ -7,6 +7,7 @@
 #include "retention/lost_rewrites.h"
 #include "sql/bind/bind.h"
 #include "sql/bind/fixed_context.h"
+#include "sql/bind/walk.h"
 #include "sql/catalog/temporary.h"
 #include "sql/catalog/named/types.h"
 #include "sql/bind/expressions/collate.h"
@@ -181,6 +182,7 @@ status table_layout_new(struct sql_context *c, struct arena *a, const struct tab
     l->column_count = desc->column_count;
     TRY_RETURN(layout_columns(c, a, l));
     layout_regions(a, l);
+    layout_large_columns(a, l);
     l->index_count = desc->index_count;
     l->indexes = ARENA_ARRAY(a, struct index_layout, desc->index_count);
     for (size_t i = 0; i < desc->index_count; i++)
@@ -198,6 +200,45 @@ void table_row_init(const struct table_layout *l, struct arena *a, struct table_
     memset(row->nulls, true, l->column_count);
     row->key = SLICE_EMPTY;
     row->writer = 0;
+    row->large = NULL;
+}
+
+struct marked_columns {
+    bool  *marks;
+    size_t count;
+};
+
+static bool mark_columns(struct expr **place, void *marked)
+{
+    const struct marked_columns *m = marked;
+    struct expr                 *e = *place;
+
+    if (e->kind == EXPR_COLUMN && e->column.column > 0)
+        m->marks[e->column.column - 1] = true;
+    else if (e->kind == EXPR_COLUMN)
+        memset(m->marks, true, m->count);
+    else if (e->kind == EXPR_SLOT && (size_t)e->slot.position < m->count)
+        m->marks[e->slot.position] = true;
+    for (size_t i = 0; e->kind == EXPR_SUBQUERY && i < e->subquery.arg_count; i++)
+        (void)mark_columns(&e->subquery.args[i], marked);
+    return expr_walk_children(e, mark_columns, marked);
+}
+
+void expr_mark_columns(const struct expr *e, bool *marks, size_t count)
+{
+    if (e != NULL)
+        (void)mark_columns(&(struct expr *){(struct expr *)(uintptr_t)e},
+                           &(struct marked_columns){marks, count});
+}
+
+void index_mark_inputs(const struct table_layout *l, const struct index_layout *ix, bool *marks)
+{
+    expr_mark_columns(ix->predicate, marks, l->column_count);
+    for (const struct layout_part *p = ix->parts; p < ix->parts + ix->part_count; p++) {
+        expr_mark_columns(p->expression, marks, l->column_count);
+        if (p->column > 0)
+            marks[p->column - 1] = true;
+    }
 }
 
 /* ---- opening ---- */

@@ -7,7 +7,7 @@
 #include "txn/batch.h"
 
 struct entry_sink {
-    /* `index` is a position in the table's layout. The callee may change *value, and may use the
+    /* `index` is a position in the table's layout, or the index count for a large value. The callee may change *value, and may use the
      * table only for the functions of this header. */
     status (*add)(struct entry_sink *s, size_t index, slice key, struct buf *value);
 };

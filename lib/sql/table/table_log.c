@@ -18,17 +18,12 @@ status entry_of_row(struct table *t, size_t index, const struct table_row *row,
         return STATUS_OK;
     buf_reset(&t->key);
     buf_reset(&t->value);
-    if (index == 0) {
-        buf_append_slice(&t->key, ix->prefix);
-        buf_append_slice(&t->key, row->key);
-        row_encode_value(t->layout, row, &t->value);
-    } else {
-        TRY_RETURN(entry_compute(t, index, row, &e));
-        if (!e.exists)
-            return STATUS_OK;
-        entry_encode(t->layout, ix, &e, row, &t->key, &t->value);
-        out->is_unique = entry_key_is_unique(ix, e.has_null);
-    }
+    ASSERT(index > 0);
+    TRY_RETURN(entry_compute(t, index, row, &e));
+    if (!e.exists)
+        return STATUS_OK;
+    entry_encode(t->layout, ix, &e, row, &t->key, &t->value);
+    out->is_unique = entry_key_is_unique(ix, e.has_null);
     out->key = arena_copy(t->scratch, buf_slice(&t->key));
     out->value = arena_copy(t->scratch, buf_slice(&t->value));
     return STATUS_OK;
@@ -74,7 +69,7 @@ static status log_row(struct table *t, slice row_key, const struct table_row *ol
     buf_reset(&t->value);
     buf_put_sized(&t->value, row_key);
     if (old != NULL)
-        row_encode_value(t->layout, old, &t->value);
+        TRY_RETURN(table_encode_whole(t, old, &t->value));
     return txn_put(t->txn, buf_slice(&t->key), buf_slice(&t->value));
 }
 
@@ -131,7 +126,8 @@ status log_change(struct table *t, const struct table_row *old, const struct tab
     bool                     matters = d->is_being_copied;
 
     for (size_t i = 1; !matters && i < d->index_count; i++)
-        matters = d->indexes[i].state == INDEX_LOGGED && !keeps_entry(t, i, old, row);
+        matters = d->indexes[i].state == INDEX_LOGGED && !index_is_untouched(t, i) &&
+                  !keeps_entry(t, i, old, row);
     if (!matters)
         return STATUS_OK;
     if (old != NULL)
@@ -169,8 +165,8 @@ static status lock_row(struct table *t, slice row_key, enum lock_strength streng
     if (!lock->found)
         return STATUS_OK;
     table_row_init(t->layout, t->scratch, row);
-    return table_decode_entry(t->layout, &t->layout->indexes[0], t->scratch, key, lock->value, NULL,
-                              row);
+    TRY_RETURN(decode_locked(t, t->scratch, key, lock, row));
+    return table_fetch(t, t->scratch, NULL, row);
 }
 
 status entry_is_live(struct table *t, size_t index, slice key, slice row_key, bool *out)

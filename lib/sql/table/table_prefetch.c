@@ -270,6 +270,14 @@ static status find_written(struct table *t, const struct index_layout *ix, slice
     return st;
 }
 
+static status violation_of_key(struct table *t, const struct index_layout *ix, slice key)
+{
+    struct entry e;
+
+    TRY_RETURN(entry_of_key(t->layout, ix, t->scratch, key, &e));
+    return unique_violation(t, ix, &e);
+}
+
 static status object(struct txn_duplicate_handler *o, slice key, slice value, uint64_t tag)
 {
     struct table              *t = CONTAINER_OF(o, struct table, objector);
@@ -283,14 +291,14 @@ static status object(struct txn_duplicate_handler *o, slice key, slice value, ui
     t->duplicate_tag = tag;
     if (value.size == 0)
         st = find_written(t, ix, &key, &value);
-    if (st == STATUS_NO_DATA) {
-        TRY_RETURN(entry_of_key(t->layout, ix, t->scratch, key, &e));
-        return unique_violation(t, ix, &e);
-    }
+    if (st == STATUS_NO_DATA)
+        return violation_of_key(t, ix, key);
     TRY_RETURN(st);
     st = row_of_entry(t, ix, key, value, &row);
     if (st != STATUS_NO_DATA) /* else the row was deleted since, so use the entry */
         TRY_RETURN(st);
+    if (row.large != NULL && ix != t->layout->indexes) /* a handler cannot fetch them */
+        return violation_of_key(t, ix, key);
     TRY_RETURN(entry_compute(t, (size_t)(ix - t->layout->indexes), &row, &e));
     return unique_violation(t, ix, &e);
 }

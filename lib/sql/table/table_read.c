@@ -6,6 +6,7 @@
 #include "sql/catalog/change.h"
 #include "sql/table/table_prefetch.h"
 #include "sql/table/table_internal.h"
+#include "txn/covered.h"
 #include "txn/row_move.h"
 
 static slice row_full_key(struct table *t, slice row_key)
@@ -24,8 +25,24 @@ static status decode_row(struct table *t, struct arena *a, slice key, slice valu
                               wanted, row);
 }
 
+status decode_locked(struct table *t, struct arena *a, slice key, const struct txn_row *lock,
+                     struct table_row *row)
+{
+    TRY_RETURN(decode_row(t, a, key, lock->value, NULL, row));
+    if (UNLIKELY(row->large != NULL))
+        row->large->version = lock->version;
+    return STATUS_OK;
+}
+
 status table_get(struct table *t, slice row_key, struct arena *a, const bool *wanted,
                  struct table_row *row, bool *found)
+{
+    TRY_RETURN(table_get_stored(t, row_key, a, wanted, row, found));
+    return *found ? table_fetch(t, a, wanted, row) : STATUS_OK;
+}
+
+status table_get_stored(struct table *t, slice row_key, struct arena *a, const bool *wanted,
+                        struct table_row *row, bool *found)
 {
     slice key = row_full_key(t, row_key), value;
 
@@ -49,7 +66,7 @@ status table_get_for(struct table *t, slice row_key, enum lock_strength strength
     memset(lock, 0, sizeof *lock);
     TRY_RETURN(txn_get_for_if(t->txn, key, strength, wait, table_row_keep(t), a, lock));
     if (lock->found)
-        return row != NULL ? decode_row(t, a, key, lock->value, NULL, row) : STATUS_OK;
+        return row != NULL ? decode_locked(t, a, key, lock, row) : STATUS_OK;
     if (!lock->skipped && mark != 0)
         txn_unlock_since(t->txn, mark);
     return STATUS_OK;
@@ -68,9 +85,8 @@ status table_get_row_for(struct table *t, slice *row_key, enum lock_strength str
         return STATUS_OK;
     if (key.data != t->key_old.data)
         *row_key = slice_from(key, t->layout->indexes[0].prefix.size);
-    return row != NULL && (!was_seen || lock->changed)
-               ? decode_row(t, a, key, lock->value, NULL, row)
-               : STATUS_OK;
+    return row != NULL && (!was_seen || lock->changed) ? decode_locked(t, a, key, lock, row)
+                                                       : STATUS_OK;
 }
 
 /* Search the region partitions for a unique key; t->key is then the key that was found. If `value`
@@ -117,7 +133,7 @@ status table_lock_key(struct table *t, const struct index_layout *ix, const datu
         return table_get_for(t, key, LOCK_KEY_SHARE, LOCK_WAIT, a, row, lock);
     key = row_full_key(t, key);
     TRY_RETURN(txn_lock_key(t->txn, key, a, lock));
-    return lock->found ? decode_row(t, a, key, lock->value, NULL, row) : STATUS_OK;
+    return lock->found ? decode_locked(t, a, key, lock, row) : STATUS_OK;
 }
 
 status table_follow(struct txn *txn, const struct table_layout *l,
@@ -166,9 +182,11 @@ status table_get_written(struct table *t, slice row_key, struct arena *a, struct
     status st = txn_get_written(t->txn, key, a, &value);
 
     *found = st_ok(st);
-    if (*found && row != NULL)
-        return decode_row(t, a, key, value, NULL, row);
-    return st == STATUS_NO_DATA ? STATUS_OK : st;
+    if (!*found || row == NULL)
+        return st == STATUS_NO_DATA ? STATUS_OK : st;
+    TRY_RETURN(
+        decode_locked(t, a, key, &(struct txn_row){.value = value, .version = VERSION_OWN}, row));
+    return table_fetch(t, a, NULL, row);
 }
 
 status table_lock_seen_batch(struct table *t, const struct batch *b, const struct column *keys)

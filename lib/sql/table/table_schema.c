@@ -38,8 +38,7 @@ static status read_rows(struct table *t, struct txn_cursor *cursor, struct table
 
     table_row_init(t->layout, t->arena, &row);
     while (st_ok(st = txn_cursor_next(cursor, &key, &value))) {
-        TRY_RETURN(
-            table_decode_entry(t->layout, &t->layout->indexes[0], a, key, value, wanted, &row));
+        TRY_RETURN(table_decode_at(t, cursor, t->layout->indexes, a, key, value, wanted, &row));
         p->rows_to_come = txn_cursor_rows_to_come(cursor);
         st = p->rows_max != 0 && p->rows == p->rows_max ? STATUS_NO_DATA : fn(arg, &row, a);
         if (st == STATUS_NO_DATA) {
@@ -47,7 +46,7 @@ static status read_rows(struct table *t, struct txn_cursor *cursor, struct table
             break;
         }
         TRY_RETURN(st);
-        if (++p->rows % ROWS_PER_TURN == 0) {
+        if (++p->rows % ROWS_PER_TURN == 0 || row.large != NULL) {
             arena_reset(a);
             TRY_RETURN(sql_maybe_yield(t->c));
         }
@@ -70,12 +69,15 @@ status table_read_chunk(struct table *t, struct table_chunk *p, const bool *want
     return st;
 }
 
-/* The columns that the entries of an index are made of; NULL: all. */
+/* The columns that the entries of an index are made of. */
 static const bool *columns_of(const struct table *t, size_t index)
 {
     const struct index_layout *ix = &t->layout->indexes[index];
+    size_t                     count = t->layout->column_count;
+    bool *columns = memcpy(arena_alloc(t->arena, count + 1), ix->covers, count);
 
-    return t->layout->has_expressions || index_is_inverted(ix->desc) ? NULL : ix->covers;
+    index_mark_inputs(t->layout, ix, columns);
+    return columns;
 }
 
 /* ---- filling ---- */
@@ -84,7 +86,7 @@ struct filling {
     struct table            *from, *to;
     const struct table_copy *copy;       /* NULL: `to` is `from` */
     size_t                   first, end; /* positions of the indexes */
-    struct entry_batch      *batches;    /* by position */
+    struct entry_batch      *batches;    /* by position, and one for the large values of a copy */
     size_t                   size, size_max;
     table_feed_fn           *feed;     /* NULL: the rows are those of `from` */
     table_entry_source      *entries;  /* if set, these are used instead of rows */
@@ -125,12 +127,36 @@ static status convert(const struct table_copy *copy, const struct table_row *row
     return STATUS_OK;
 }
 
+/* The key in t->key, and the value in t->value. */
+static status encode_copied_row(struct table *t, const struct table_row *row,
+                                struct large_plan *large)
+{
+    buf_set(&t->key, t->layout->indexes[0].prefix);
+    buf_append_slice(&t->key, row->key);
+    return large_plan_row(t, NULL, row, large);
+}
+
+static status gather_copied_row(struct filling *f, const struct table_row *row)
+{
+    struct table     *t = f->to;
+    struct large_plan large;
+    slice             key, value;
+
+    TRY_RETURN(encode_copied_row(t, row, &large));
+    f->size += entry_batch_add(&f->batches[0], buf_slice(&t->key), buf_slice(&t->value), false);
+    for (size_t column = 0; large_next_written(t, &large, row, &column, &key, &value);)
+        f->size += entry_batch_add(&f->batches[f->end], key, value, false);
+    return STATUS_OK;
+}
+
 static status gather_entries(struct filling *f, size_t index, const struct table_row *row)
 {
     struct table       *t = f->to;
     struct stored_entry e;
     struct term_list    terms;
 
+    if (index == 0)
+        return gather_copied_row(f, row);
     if (!index_is_inverted(t->layout->indexes[index].desc)) {
         TRY_RETURN(entry_of_row(t, index, row, &e));
         if (e.key.size > 0)
@@ -237,7 +263,8 @@ static status fill(struct filling *f, const bool *wanted, struct table_chunk *p)
 {
     SCOPED(arena) struct arena *a = arena_new(arena_heap(f->to->arena), f->to->c->account);
 
-    f->batches = ARENA_ARRAY(a, struct entry_batch, f->end);
+    f->batches = ARENA_ARRAY(a, struct entry_batch, f->end + 1);
+    f->batches[f->end].arena = a;
     for (size_t i = f->first; i < f->end; i++)
         f->batches[i] =
             (struct entry_batch){.arena = a, .prefix_size = f->to->layout->indexes[i].prefix.size};
@@ -249,7 +276,7 @@ static status fill(struct filling *f, const bool *wanted, struct table_chunk *p)
         TRY_RETURN(write_batch(f, i));
         p->entries += f->batches[i].count;
     }
-    return STATUS_OK;
+    return write_batch(f, f->end);
 }
 
 status table_fill_index(struct table *t, size_t index, size_t size_max, struct table_chunk *p)
@@ -347,12 +374,37 @@ out:
 
 /* ---- applying the change log to a copy ---- */
 
+/* The copy may have any version of the row, so its large values are those of what is stored. `row`
+ * is NULL for a deletion. */
+static status replace_copied_row(struct table *t, slice row_key, const struct table_row *row)
+{
+    struct large_plan large;
+    slice             stored = SLICE_EMPTY;
+    bool              found;
+
+    buf_set(&t->key, t->layout->indexes[0].prefix);
+    buf_append_slice(&t->key, row_key);
+    if (t->key.size > TXN_KEY_SIZE_MAX && row == NULL)
+        return STATUS_OK;
+    if (t->layout->large_column_count > 0)
+        TRY_RETURN(txn_get(t->txn, buf_slice(&t->key), t->scratch, &stored, &found));
+    TRY_RETURN(
+        large_remove(t, &(struct large_refs){row_key, .bytes = row_large_refs(stored)}, NULL));
+    if (row == NULL)
+        return txn_delete(t->txn, buf_slice(&t->key));
+    TRY_RETURN(encode_copied_row(t, row, &large));
+    TRY_RETURN(txn_put(t->txn, buf_slice(&t->key), buf_slice(&t->value)));
+    return large_write(t, &large, row);
+}
+
 static status remove_from_copy(struct table *t, size_t index, const struct table_row *old)
 {
     struct stored_entry e;
     slice               value, owner;
     bool                found;
 
+    if (index == 0)
+        return replace_copied_row(t, old->key, NULL);
     if (index_is_inverted(t->layout->indexes[index].desc))
         return terms_change(t, index, old, NULL, true);
     TRY_RETURN(table_ignore_old_row_error(entry_of_row(t, index, old, &e)));
@@ -395,7 +447,8 @@ status table_apply_to_copy(struct table *t, const struct table_copy *copy,
     if (!found)
         return STATUS_OK;
     TRY_RETURN(convert(copy, &row, a, &converted));
-    for (size_t i = 0; i < copy->to->layout->index_count; i++) {
+    TRY_RETURN(replace_copied_row(copy->to, converted.key, &converted));
+    for (size_t i = 1; i < copy->to->layout->index_count; i++) {
         if (index_is_inverted(copy->to->layout->indexes[i].desc)) {
             TRY_RETURN(terms_change(copy->to, i, NULL, &converted, true));
             continue;

@@ -164,16 +164,18 @@ bool is_arbiter(const struct index_desc *ix, const struct table_arbiters *arbite
 }
 
 /* Into t->value. */
-static void encode_new_version(struct table *t, struct table_row *row)
+static status encode_new_version(struct table *t, const struct table_row *old,
+                                 struct table_row *row, struct large_plan *large)
 {
     row->writer = writer_of_new_rows(t);
-    buf_reset(&t->value);
-    row_encode_value(t->layout, row, &t->value);
+    row->large = old != NULL ? old->large : NULL;
+    return large_plan_row(t, old, row, large);
 }
 
 static void begin_row(struct table *t)
 {
     arena_reset(t->scratch);
+    t->untouched = NULL;
 }
 
 static status admit_values(const struct table *t, const struct table_row *row)
@@ -241,6 +243,8 @@ static status keep_others(struct table *t, const struct table_row *old, const st
     const struct table_desc *d = t->layout->desc;
 
     for (size_t i = 1; i < d->index_count; i++) {
+        if (index_is_untouched(t, i))
+            continue;
         if (UNLIKELY(t->layout->indexes[i].cannot_check))
             TRY_RETURN(refuse_unchecked_entry(t, i, old, row));
         if (is_unreliable(&t->layout->indexes[i]))
@@ -275,12 +279,13 @@ static status insert_entries(struct table *t, const struct table_row *row)
 status table_insert(struct table *t, struct table_row *row)
 {
     struct txn_existing existing;
+    struct large_plan   large;
     bool                exists;
 
     TRY_RETURN(admit_values(t, row));
     begin_row(t);
     assign_key(t, t->scratch, row);
-    encode_new_version(t, row);
+    TRY_RETURN(encode_new_version(t, NULL, row, &large));
     TRY_RETURN(write_primary(t, row, t->scratch, &exists, &existing));
     if (exists)
         return primary_violation(t, row);
@@ -289,6 +294,8 @@ status table_insert(struct table *t, struct table_row *row)
         row_mark_successor(&t->value);
         TRY_RETURN(txn_put(t->txn, buf_slice(&t->key), buf_slice(&t->value)));
     }
+    if (UNLIKELY(large.columns != NULL))
+        TRY_RETURN(large_write(t, &large, row));
     TRY_RETURN(insert_entries(t, row));
     return keep_others(t, NULL, row);
 }
@@ -430,17 +437,32 @@ status table_claim_row_ids(struct table *t, uint32_t count, bool *is_claimed)
     return STATUS_OK;
 }
 
+static status add_large_values(struct table *t, const struct large_plan *large,
+                               const struct table_row *row, struct entry_sink *sink)
+{
+    slice key, value;
+
+    for (size_t column = 0; large_next_written(t, large, row, &column, &key, &value);) {
+        buf_set(&t->value, value);
+        TRY_RETURN(sink->add(sink, t->layout->index_count, key, &t->value));
+    }
+    return STATUS_OK;
+}
+
 status table_insert_to(struct table *t, struct table_row *row, struct entry_sink *sink)
 {
     const struct table_layout *l = t->layout;
+    struct large_plan          large;
 
     TRY_RETURN(admit_values(t, row));
     begin_row(t);
     assign_key(t, t->scratch, row);
     buf_set(&t->key, l->indexes[0].prefix);
     buf_append_slice(&t->key, row->key);
-    encode_new_version(t, row);
+    TRY_RETURN(encode_new_version(t, NULL, row, &large));
     TRY_RETURN(sink->add(sink, 0, buf_slice(&t->key), &t->value));
+    if (UNLIKELY(large.columns != NULL))
+        TRY_RETURN(add_large_values(t, &large, row, sink));
     for (size_t i = 1; i < l->index_count; i++) {
         struct entry e;
 
@@ -462,6 +484,8 @@ status table_write_entry(struct table *t, size_t index, slice key, slice value,
 {
     struct txn_existing existing;
 
+    if (index == t->layout->index_count)
+        return txn_write_covered(t->txn, key, value);
     if (index > 0 && !t->layout->indexes[index].desc->unique)
         return txn_put_entry(t->txn, key, value);
     TRY_RETURN(txn_insert_deferred(t->txn, key, value, on_duplicate, &existing));
@@ -515,6 +539,8 @@ status table_delete(struct table *t, const struct table_row *old)
     const struct table_layout *l = t->layout;
 
     begin_row(t);
+    if (UNLIKELY(old->large != NULL))
+        TRY_RETURN(large_prepare_indexes(t, old, NULL, NULL));
     for (size_t i = 1; i < l->index_count; i++) {
         struct entry e;
 
@@ -525,6 +551,8 @@ status table_delete(struct table *t, const struct table_row *old)
             TRY_RETURN(delete_entry(t, &l->indexes[i], &e, old));
     }
     TRY_RETURN(keep_others(t, old, NULL));
+    if (UNLIKELY(old->large != NULL))
+        TRY_RETURN(large_remove(t, old->large, NULL));
     return delete_primary(t, old->key);
 }
 
@@ -577,6 +605,7 @@ static status move_primary(struct table *t, const struct table_row *old, struct 
 status table_update(struct table *t, const struct table_row *old, struct table_row *row)
 {
     const struct table_layout *l = t->layout;
+    struct large_plan          large;
 
     TRY_RETURN(admit_values(t, row));
     begin_row(t);
@@ -585,7 +614,9 @@ status table_update(struct table *t, const struct table_row *old, struct table_r
         row->key = old->key;
     else
         assign_key(t, t->scratch, row);
-    encode_new_version(t, row);
+    TRY_RETURN(encode_new_version(t, old, row, &large));
+    if (UNLIKELY(old->large != NULL))
+        TRY_RETURN(large_prepare_indexes(t, old, row, &large));
     if (slice_eq(row->key, old->key)) {
         buf_reset(&t->key);
         buf_append_slice(&t->key, l->indexes[0].prefix);
@@ -595,9 +626,10 @@ status table_update(struct table *t, const struct table_row *old, struct table_r
         TRY_RETURN(move_primary(t, old, row));
     }
     for (size_t i = 1; i < l->index_count; i++)
-        if (is_plain(&l->indexes[i]))
+        if (is_plain(&l->indexes[i]) && !index_is_untouched(t, i))
             TRY_RETURN(update_entry(t, i, old, row));
-    return keep_others(t, old, row);
+    TRY_RETURN(keep_others(t, old, row));
+    return UNLIKELY(large.columns != NULL) ? large_write(t, &large, row) : STATUS_OK;
 }
 
 status table_write_covered(struct table *t, struct table_row *row, bool deletes)

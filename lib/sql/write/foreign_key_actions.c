@@ -8,6 +8,7 @@
 #include "sql/catalog/rule.h"
 #include "sql/facts.h"
 #include "sql/routine_calls.h"
+#include "sql/table/large_values.h"
 #include "sql/table/table_prefetch.h"
 #include "sql/types/user.h"
 #include "sql/write/foreign_key_internal.h"
@@ -133,6 +134,7 @@ static status revise_row(struct write_session *s, struct write_target *child,
     table_row_init(l, a, &row);
     memcpy(row.values, old->values, l->column_count * sizeof *row.values);
     memcpy(row.nulls, old->nulls, l->column_count);
+    row.large = old->large;
     TRY_RETURN(set_columns(s, e, fk_action_of(e), child, a, &row));
     if (fk_action_of(e) == FK_SET_DEFAULT)
         TRY_RETURN(refuse_gone_default(s, e, m, &row, a));
@@ -187,6 +189,8 @@ static status visit_row(struct write_session *s, struct write_target *child,
     TRY_RETURN(table_get_for(child->table, key, strength, LOCK_WAIT, a, &row, &lock));
     if (lock.is_unseen)
         return txn_locked_row_conflict(s->c->txn, false);
+    if (lock.found && row.large != NULL)
+        TRY_RETURN(table_fetch(child->table, a, write_used_columns(child), &row));
     TRY_RETURN(fk_matches(s, e->child, e->target->plan->layout->desc, e->constraint, &m));
     if (lock.found)
         TRY_RETURN(fk_row_points(m, e->constraint, &row, e->old_values, a, &points));

@@ -8,9 +8,11 @@
 #include "base/keyenc.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/counters.h"
+#include "sql/table/large_values.h"
 #include "sql/table/table_prefetch.h"
 #include "sql/write/foreign_key_internal.h"
 #include "sql/table/table_shards.h"
+#include "txn/covered.h"
 
 /* The index whose leading columns are the foreign key's, the values in its order; NULL: scan. */
 static const struct index_layout *child_index(const struct table_layout    *l,
@@ -172,7 +174,8 @@ static status tell_seekers(struct write_session *s, const struct search *q,
 }
 
 static status note_found(struct write_session *s, const struct write_target *child,
-                         const struct search *q, slice key, slice value, struct found_rows *out)
+                         const struct search *q, slice key, slice value, hlc_ts version,
+                         struct found_rows *out)
 {
     const struct table_layout *l = child->plan->layout;
     struct arena              *scratch = child->scratch;
@@ -181,10 +184,13 @@ static status note_found(struct write_session *s, const struct write_target *chi
 
     table_row_init(l, scratch, &row);
     TRY_RETURN(table_decode_entry(l, q->index, scratch, key, value, NULL, &row));
+    if (row.large != NULL)
+        row.large->version = version;
     if (q->index->may_be_stale)
-        TRY_RETURN(table_get(child->table, row.key, scratch, NULL, &row, &exists));
+        TRY_RETURN(table_get_stored(child->table, row.key, scratch, NULL, &row, &exists));
     if (!exists)
         return STATUS_OK;
+    TRY_RETURN(fk_fetch_key(child, q->constraint->columns, q->constraint->column_count, &row));
     return q->seekers != NULL ? tell_seekers(s, q, &row, scratch)
                               : note_if_points(s, q, q->values, &row, scratch, out);
 }
@@ -228,7 +234,7 @@ static status search_entries(struct write_session *s, struct write_target *child
         arena_reset(child->scratch);
         child->rows_searched += st_ok(st);
         if (st_ok(st))
-            st = note_found(s, child, q, key, value, out);
+            st = note_found(s, child, q, key, value, txn_cursor_version(cursor), out);
         if (st_ok(st))
             st = sql_check_interrupts(s->c);
     }

@@ -103,4 +103,8 @@ bool   round_reveal_vanished(struct write_session *s);
  * corrupt row, which does not match its index entry, seems to vanish every time. */
 status round_count_search(const struct fk_event *e, int *searches) MUST_CHECK;
 
+/* Fetch those large values of a row that are in these columns, into t->scratch. */
+status MAY_YIELD fk_fetch_key(const struct write_target *t, const int16_t *columns, size_t count,
+                              const struct table_row *row) MUST_CHECK;
+
 #endif

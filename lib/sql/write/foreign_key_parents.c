@@ -1,5 +1,6 @@
 /* Finds the parent of a referencing row, and locks it FOR KEY SHARE. */
 #include "sql/catalog/partition_change.h"
+#include "sql/table/large_values.h"
 #include "sql/table/table_prefetch.h"
 #include "sql/write/foreign_key_internal.h"
 #include "txn/authors.h"
@@ -63,6 +64,19 @@ static status route_to_parent(struct write_target **parent, const struct constra
     return STATUS_OK;
 }
 
+status fk_fetch_key(const struct write_target *t, const int16_t *columns, size_t count,
+                    const struct table_row *row)
+{
+    bool *wanted;
+
+    if (LIKELY(row->large == NULL))
+        return STATUS_OK;
+    wanted = ARENA_ARRAY(t->scratch, bool, t->plan->layout->column_count);
+    for (size_t i = 0; i < count; i++)
+        wanted[columns[i] - 1] = true;
+    return table_fetch(t->table, t->scratch, wanted, row);
+}
+
 static status find_in_table(struct write_target *parent, const struct constraint_desc *k,
                             const datum *values, bool *found)
 {
@@ -80,6 +94,8 @@ static status find_in_table(struct write_target *parent, const struct constraint
     if (!*found)
         return STATUS_OK;
     *found = lock.found;
+    if (*found)
+        TRY_RETURN(fk_fetch_key(parent, k->ref_columns, k->column_count, &row));
     /* The row may be newer than the lookup, and have another key. */
     for (size_t i = 0; *found && i < k->column_count; i++) {
         size_t at = (size_t)k->ref_columns[i] - 1;
@@ -112,7 +128,8 @@ static status child_still_points(struct write_target *child, const struct fk_eve
 
     arena_reset(child->scratch);
     table_row_init(l, child->scratch, &row);
-    TRY_RETURN(table_get(child->table, e->row_key, child->scratch, NULL, &row, points));
+    TRY_RETURN(table_get_stored(child->table, e->row_key, child->scratch, NULL, &row, points));
+    TRY_RETURN(fk_fetch_key(child, e->constraint->columns, e->constraint->column_count, &row));
     for (size_t i = 0; *points && i < e->constraint->column_count; i++) {
         size_t at = (size_t)e->constraint->columns[i] - 1;
 

@@ -3,11 +3,12 @@
 #include "env/env.h"
 #include "range/keys.h"
 #include "range/pb.h"
-#include "sql/bind/walk.h"
 #include "sql/catalog/replication/inline_log.h"
 #include "sql/catalog/replication/statement_log.h"
+#include "sql/table/large_values.h"
 #include "sql/table/table_build.h"
 #include "sql/table/table_regions.h"
+#include "txn/covered.h"
 #include "txn/written.h"
 
 /* An entry of the primary index. */
@@ -35,27 +36,6 @@ static void set_key(const struct table_layout *l, const struct table_row *row, s
 
 /* ---- when the log begins ---- */
 
-struct marked_columns {
-    bool  *marks;
-    size_t count;
-};
-
-static bool mark_column(struct expr **column, void *marked)
-{
-    const struct marked_columns *m = marked;
-
-    if ((*column)->column.column > 0)
-        m->marks[(*column)->column.column - 1] = true;
-    else
-        memset(m->marks, true, m->count);
-    return true;
-}
-
-void row_log_mark_columns(struct expr *e, bool *marks, size_t count)
-{
-    (void)expr_walk_columns(&e, mark_column, &(struct marked_columns){marks, count});
-}
-
 const bool *row_log_key_columns(struct sql_context *c, struct arena *a,
                                 const struct table_layout *l)
 {
@@ -67,12 +47,7 @@ const bool *row_log_key_columns(struct sql_context *c, struct arena *a,
     for (const struct index_layout *x = l->indexes; x < l->indexes + l->index_count; x++) {
         if (x != l->indexes && !x->desc->unique && x->desc->enforces == 0)
             continue;
-        row_log_mark_columns(x->predicate, marks, l->column_count);
-        for (const struct layout_part *p = x->parts; p < x->parts + x->part_count; p++) {
-            row_log_mark_columns(p->expression, marks, l->column_count);
-            if (p->column > 0)
-                marks[p->column - 1] = true;
-        }
+        index_mark_inputs(l, x, marks);
     }
     return marks;
 }
@@ -109,7 +84,8 @@ status row_log_is_needed(struct sql_context *c, struct table *t, const bool *key
 /* ---- records ---- */
 
 /* Read the value of a row that the statement has locked without reading it. */
-static status read_locked(struct sql_context *c, struct arena *a, struct row_entry *e)
+static status read_locked(struct sql_context *c, struct table *t, struct arena *a, slice row_key,
+                          struct row_entry *e)
 {
     slice              key = buf_slice(&e->key), value;
     struct txn_scan    scan = {.start = key, .end = key_next(a, key), .is_current = true};
@@ -119,7 +95,7 @@ static status read_locked(struct sql_context *c, struct arena *a, struct row_ent
     TRY_RETURN(txn_scan_open(c->txn, &scan, &cursor));
     st = txn_cursor_next(cursor, &key, &value);
     if (st_ok(st))
-        buf_set(&e->value, value);
+        st = table_copy_whole(t, row_key, value, txn_cursor_version(cursor), &e->value);
     txn_cursor_close(cursor);
     return st == STATUS_NO_DATA ? txn_concurrent_update(true) : st;
 }
@@ -137,18 +113,18 @@ static status encode_old(struct sql_context *c, struct table *t, const struct ta
     TRY_RETURN(txn_get_written_value(c->txn, buf_slice(&e->key), a, &own));
     e->is_own = own.size > 0;
     if (e->is_own)
-        buf_set(&e->value, own);
-    else if (has_columns)
-        row_encode_value(l, old, &e->value);
-    else /* a function of the running statement has made the first schema change */
-        return read_locked(c, a, e);
-    return STATUS_OK;
+        return table_copy_whole(t, old->key, own, VERSION_OWN, &e->value);
+    if (has_columns)
+        return table_encode_whole(t, old, &e->value);
+    /* A function of the running statement has made the first schema change. */
+    return read_locked(c, t, a, old->key, e);
 }
 
 /* `old` or `row` may be NULL. */
-static status add(struct sql_context *c, const struct table_layout *l, const struct row_entry *old,
+static status add(struct sql_context *c, struct table *t, const struct row_entry *old,
                   const struct table_row *row)
 {
+    const struct table_layout         *l = table_layout_of(t);
     SCOPED(row_entry) struct row_entry next = row_entry_make(c);
     statement_log_row                  record = LINERA__STATEMENTS__ROW__INIT;
     slice                              key = buf_slice(old != NULL ? &old->key : &next.key);
@@ -160,7 +136,7 @@ static status add(struct sql_context *c, const struct table_layout *l, const str
     }
     if (row != NULL) {
         set_key(l, row, &next);
-        row_encode_value(l, row, &next.value);
+        TRY_RETURN(table_encode_whole(t, row, &next.value));
         key = buf_slice(&next.key);
         record.new_key = pb_bytes(key);
         record.new_value = pb_bytes(buf_slice(&next.value));
@@ -172,7 +148,7 @@ static status add(struct sql_context *c, const struct table_layout *l, const str
 
 status row_log_insert(struct sql_context *c, struct table *t, const struct table_row *row)
 {
-    return add(c, table_layout_of(t), NULL, row);
+    return add(c, t, NULL, row);
 }
 
 status row_log_update(struct sql_context *c, struct table *t, const struct table_row *old,
@@ -184,9 +160,9 @@ status row_log_update(struct sql_context *c, struct table *t, const struct table
     TRY_RETURN(encode_old(c, t, old, true, &before));
     TRY_RETURN(table_update(t, old, row));
     if (slice_eq(row_region_label(l, old->key), row_region_label(l, row->key)))
-        return add(c, l, &before, row);
-    TRY_RETURN(add(c, l, &before, NULL)); /* each version stays in its own region */
-    return add(c, l, NULL, row);
+        return add(c, t, &before, row);
+    TRY_RETURN(add(c, t, &before, NULL)); /* each version stays in its own region */
+    return add(c, t, NULL, row);
 }
 
 status row_log_delete(struct sql_context *c, struct table *t, const struct table_row *old,
@@ -196,5 +172,5 @@ status row_log_delete(struct sql_context *c, struct table *t, const struct table
 
     TRY_RETURN(encode_old(c, t, old, has_columns, &before));
     TRY_RETURN(table_delete(t, old));
-    return add(c, table_layout_of(t), &before, NULL);
+    return add(c, t, &before, NULL);
 }

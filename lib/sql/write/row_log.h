@@ -5,8 +5,6 @@
 
 #include "sql/table/table.h"
 
-/* Set the marks of the columns that an expression over a table reads. `e` may be NULL. */
-void             row_log_mark_columns(struct expr *e, bool *marks, size_t count);
 /* By position, in `a`: the columns that a unique index or an exclusion constraint reads. NULL unless
  * inline_log_applies(). */
 const bool      *row_log_key_columns(struct sql_context *c, struct arena *a,

@@ -11,6 +11,7 @@
 #include "sql/catalog/named/publication.h"
 #include "sql/catalog/tenant.h"
 #include "sql/facts.h"
+#include "sql/table/large_values.h"
 #include "sql/table/table_load.h"
 #include "sql/write/row_log.h"
 #include "sql/write/write_internal.h"
@@ -207,10 +208,45 @@ status write_target_for(struct write_session *s, const struct table_desc *desc,
     return write_target_open(s, p, out);
 }
 
+const bool *write_used_columns(struct write_target *t)
+{
+    const struct write_plan *p = t->plan;
+    const struct table_desc *d = p->layout->desc;
+
+    if (t->used_columns != NULL || p->triggers != NULL || t->has_exclusions ||
+        table_is_in_hierarchy(d))
+        return t->used_columns;
+    t->used_columns = ARENA_ARRAY(t->session->a, bool, d->column_count + 1);
+    for (size_t i = 0; i < d->column_count; i++)
+        t->used_columns[i] = table_is_key_column(p->layout, (int16_t)(i + 1)) ||
+                             (p->key_columns != NULL && p->key_columns[i]);
+    for (size_t i = 0; i < p->check_count; i++)
+        expr_mark_columns(p->checks[i].condition, t->used_columns, d->column_count);
+    for (size_t i = 0; i < p->generated_count; i++)
+        expr_mark_columns(p->generated[i].value, t->used_columns, d->column_count);
+    for (const struct constraint_desc *k = d->constraints; k < d->constraints + d->constraint_count;
+         k++)
+        for (size_t i = 0; k->kind == CONSTRAINT_FOREIGN && i < k->column_count; i++)
+            t->used_columns[k->columns[i] - 1] = true;
+    return t->used_columns;
+}
+
 /* ---- row constraints ---- */
 
-static status check_not_null(struct write_target *t, const struct table_row *row,
-                             const uint8_t *given)
+/* Takes ownership of `st`. */
+static status with_whole_row(status st, struct write_target *t, struct arena *scratch,
+                             const struct table_row *row, const uint8_t *given)
+{
+    status fetched = t->table != NULL ? table_fetch(t->table, scratch, NULL, row) : STATUS_OK;
+
+    if (st_ok(fetched))
+        return write_failing_row(st, t, row, given);
+    st_clear(st);
+    return fetched;
+}
+
+static status check_not_null(struct write_target *t, struct arena *scratch,
+                             const struct table_row *row, const uint8_t *given)
 {
     const struct table_desc *d = t->plan->layout->desc;
 
@@ -224,7 +260,7 @@ static status check_not_null(struct write_target *t, const struct table_row *row
                         "null value in column " QUOTED_NAME_FMT " of relation " QUOTED_NAME_FMT
                         " violates not-null constraint",
                         d->columns[i].name, d->name);
-        st = write_failing_row(st, t, row, given);
+        st = with_whole_row(st, t, scratch, row, given);
         return status_object_names(st, table_schema_name(t->session->c, d), d->name,
                                    d->columns[i].name, NULL, NULL);
     }
@@ -237,7 +273,7 @@ status write_check_row(struct write_target *t, struct arena *scratch, const stru
     const struct table_desc *d = t->plan->layout->desc;
     struct eval_row          r = {.values = row->values, .nulls = row->nulls};
 
-    TRY_RETURN(check_not_null(t, row, given));
+    TRY_RETURN(check_not_null(t, scratch, row, given));
     for (size_t i = 0; i < t->plan->check_count; i++) {
         datum  v;
         bool   null;
@@ -250,7 +286,7 @@ status write_check_row(struct write_target *t, struct arena *scratch, const stru
                         "new row for relation " QUOTED_NAME_FMT
                         " violates check constraint " QUOTED_NAME_FMT,
                         d->name, t->plan->checks[i].constraint->name);
-        st = write_failing_row(st, t, row, given);
+        st = with_whole_row(st, t, scratch, row, given);
         return status_object_names(st, table_schema_name(t->session->c, d), d->name, NULL, NULL,
                                    t->plan->checks[i].constraint->name);
     }

@@ -52,6 +52,10 @@ status        write_target_open(struct write_session *s, const struct write_plan
                                 struct write_target **out) MUST_CHECK;
 struct table *write_target_table(struct write_target *t); /* NULL for a view */
 
+/* The columns, by number - 1, that must not be unfetched (table/large_values.h) in the rows of the
+ * functions below. NULL: all. */
+const bool *write_used_columns(struct write_target *t);
+
 /* Compute generated columns. `scratch` holds them, so it must live as long as the row is used. */
 status write_generate(struct write_target *t, struct arena *scratch, struct table_row *row)
     MUST_CHECK;

@@ -60,6 +60,7 @@ struct write_ancestor {
 };
 
 struct write_target {
+    bool                    *used_columns; /* write_used_columns(); computed on demand */
     struct write_session    *session;
     const struct write_plan *plan;
     struct table            *table;

@@ -17,7 +17,8 @@ COMPARABLE = ORDERED | {                         # with a btree operator class
     "macaddr": "left(md5(#::text), 12)", "int4range": "int4range(#, # + # % 5)", "int4multirange": "int4multirange(int4range(#, # + 2))",
     "tsvector": "'w' || # || ' v' || # % 3", "pair": "row(#, 'p' || # % 4)",
 }
-TYPES = COMPARABLE | {"json": "json_build_array(#, 'x')", "xml": "'<a>' || # || '</a>'", "point": "point(#, 1)", "box": "box(point(#, 2))"}
+TYPES = COMPARABLE | {"json": "json_build_array(#, repeat('x', 1 + (# % 7 = 3)::int * 5000))",       # some are stored apart from their rows
+                      "xml": "'<a>' || # || repeat('y', (# % 11 = 4)::int * 9000) || '</a>'", "point": "point(#, 1)", "box": "box(point(#, 2))"}
 COMMON = ["integer", "bigint", "numeric", "numeric(12,2)", "text", "character varying(40)", "jsonb"]
 CONTAINERS = {"integer[]": "gin", "jsonb": "gin", "int4range": "gist"}       # the index method for @>
 FUNCTIONS = "f1", "f2"

@@ -233,6 +233,8 @@ static struct storage_zones rules_over(struct arena *a, const struct database_de
     }
     for (size_t i = 0; i < t->index_count; i++)
         paint_index(a, d, t, &t->indexes[i], t->indexes[i].key_id, &s);
+    if (t->region_column == 0 && t->index_count > 0) /* they stay with their rows */
+        paint_index(a, d, t, t->indexes, KEY_ID_LARGE_VALUES, &s);
     if (t->region_column != 0 && t->log_key_id != 0)
         paint_index(a, d, t, NULL, t->log_key_id, &s);
     if (divides_checkpoints(d, t))

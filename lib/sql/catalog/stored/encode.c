@@ -40,6 +40,7 @@ struct unknown_fields {
     S(context)                                                                                     \
     N(sequence_oid)                                                                                \
     N(inherit_count)                                                                               \
+    N(storage)                                                                                     \
     N(conversion_count)                                                                            \
     N(is_only_inherited)                                                                           \
     N(default_sequence_oid)                                                                        \

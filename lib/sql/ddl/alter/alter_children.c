@@ -341,6 +341,7 @@ status alter_children_first(const struct ddl *d, const struct table_desc *t,
     case AT(SetExpression):
     case AT(DropExpression):
     case AT(ColumnDefault):
+    case AT(SetStorage):
     case AT(AlterColumnType):
         return before_column(d, t, cmd);
     case AT(AddConstraint):

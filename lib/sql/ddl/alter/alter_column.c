@@ -324,9 +324,7 @@ static status check_setting(const struct ddl *d, const struct column_desc *c,
                                         "statistics target %d is too low", target)
                            : STATUS_OK;
     }
-    return cmd->subtype == PG_QUERY__ALTER_TABLE_TYPE__AT_SetStorage
-               ? column_check_storage(d, c, text)
-               : column_check_compression(d, c, text);
+    return column_check_compression(d, c, text);
 }
 
 /* The table is rewritten, and the constraints on the column are checked as after a change of type. */
@@ -385,8 +383,10 @@ static status change_column(const struct ddl *d, const struct table_desc *before
         return set_identity(d, t, number, cmd);
     case PG_QUERY__ALTER_TABLE_TYPE__AT_DropIdentity:
         return alter_drop_identity(d, t, number, cmd->missing_ok);
-    case PG_QUERY__ALTER_TABLE_TYPE__AT_SetStatistics:
     case PG_QUERY__ALTER_TABLE_TYPE__AT_SetStorage:
+        TRY_RETURN(column_set_storage(d, &t->columns[number - 1], ddl_node_string(cmd->def)));
+        return catalog_put_table(d->v, t);
+    case PG_QUERY__ALTER_TABLE_TYPE__AT_SetStatistics:
     case PG_QUERY__ALTER_TABLE_TYPE__AT_SetCompression:
         TRY_RETURN(check_setting(d, &t->columns[number - 1], cmd));
         ddl_notice(

@@ -293,6 +293,7 @@ status alter_type(const struct ddl *d, const struct table_desc *now, int16_t num
     if (d->job == NULL)
         TRY_RETURN(retype_identity(d, c));
     TRY_RETURN(convert_default(d, now, c));
+    c->storage = 0;
     d->alteration->retyped[number - 1] = true;
     if (!is_relabel(d, old, c) ||
         (def->raw_default != NULL && !is_own_value(d->alteration->computed[number - 1], old))) {

@@ -69,6 +69,7 @@ struct column_desc *inherit_column(const struct ddl *d, struct table_desc *t,
     c->type = from->type;
     c->typmod = from->typmod;
     c->collation = from->collation;
+    c->storage = from->storage;
     c->not_null = from->not_null;
     c->inherit_count = 1;
     c->is_only_inherited = true;

@@ -29,9 +29,6 @@ struct copying {
     bool                 affects_large_objects;
     struct history_pin   pin;
     struct copier_source snapshot;
-    /* For the scan in progress. */
-    copier_pair_fn      *fn;
-    void                *fn_arg;
     uint64_t             pairs;
 };
 
@@ -51,22 +48,26 @@ static status renew_pin(struct copying *k)
     return history_pin(catalog_view_txns(k->d->v), &k->pin);
 }
 
-static status take_pair(void *arg, slice key, slice value)
-{
-    struct copying *k = arg;
+struct visit {
+    struct copying *copying;
+    copier_pair_fn *fn;
+    void           *arg;
+};
 
-    if (++k->pairs % PAIRS_PER_RENEWAL == 0)
-        TRY_RETURN(renew_pin(k));
-    return k->fn(k->fn_arg, key, value);
+static status take_pair(void *visit, slice key, slice value)
+{
+    const struct visit *v = visit;
+
+    if (++v->copying->pairs % PAIRS_PER_RENEWAL == 0)
+        TRY_RETURN(renew_pin(v->copying));
+    return v->fn(v->arg, key, value);
 }
 
 static status scan(void *arg, slice start, slice end, copier_pair_fn *fn, void *fn_arg)
 {
     struct copying *k = arg;
 
-    k->fn = fn;
-    k->fn_arg = fn_arg;
-    return k->snapshot.scan(k->snapshot.arg, start, end, take_pair, k);
+    return k->snapshot.scan(k->snapshot.arg, start, end, take_pair, &(struct visit){k, fn, fn_arg});
 }
 
 static status position(void *arg, const struct table_desc *sequence, struct sequence_position *out)

@@ -2,7 +2,6 @@
  * the rows decide what its indexes contain. No row is changed. */
 #include "sql/ddl/salvage/recovery_table.h"
 
-#include "base/codec.h"
 #include "hlc/time_text.h"
 #include "jobs/runner.h"
 #include "range/keys.h"
@@ -12,6 +11,7 @@
 #include "sql/ddl/index.h"
 #include "sql/ddl/online/online.h"
 #include "sql/table/table_check.h"
+#include "sql/table/table_feed.h"
 
 /* A scan does not find a lost index that has no live entries. */
 enum { KEY_IDS_SKIPPED = 32 };
@@ -224,7 +224,7 @@ static status find_lost_columns(struct table_repair *r, struct sql_context *c, s
     while (!r->has_lost_columns) {
         TRY(st, sql_maybe_yield(c), done);
         TRY(st, txn_cursor_next(cursor, &key, &value), done);
-        r->has_lost_columns = !take_varint(&value, &known) || known > r->column_count;
+        r->has_lost_columns = !row_column_count(value, &known) || known > r->column_count;
     }
 done:
     txn_cursor_close(cursor);
@@ -234,7 +234,7 @@ done:
 static status find_last_key_id(struct table_repair *r, struct txn *t)
 {
     struct txn_scan    scan = {.start = span_of(r, 1).start,
-                               .end = span_of(r, INT32_MAX).start,
+                               .end = span_of(r, KEY_ID_LARGE_VALUES).start,
                                .reverse = true,
                                .limit_hint = 1};
     struct txn_cursor *cursor;

@@ -61,9 +61,12 @@ struct vector;
 
 /* Late materialization: reads a column on demand, and only for the rows that survive filters and
  * joins. It may be called several times for one batch, with any of the batch's live rows; earlier
- * results stay valid. It does not yield, and *out is not lazy. */
+ * results stay valid. *out is not lazy. */
 struct vector_loader {
-    status (*load)(struct vector_loader *loader, struct live_rows live, struct vector *out);
+    status (*MAY_YIELD load)(struct vector_loader *loader, struct live_rows live,
+                             struct vector *out);
+    /* Set if that is cheaper: the same, but only the nulls and the sizes of slices are valid. */
+    status (*load_sizes)(struct vector_loader *loader, struct live_rows live, struct vector *out);
 };
 
 struct vector {
@@ -96,6 +99,11 @@ struct vector_batch {
     size_t           column_count;
     struct vector   *columns;
 };
+
+static inline bool vector_has_cheap_sizes(const struct vector *v)
+{
+    return v->form == VECTOR_LAZY && v->loader->load_sizes != NULL;
+}
 
 static inline bool vector_is_null(const struct vector *v, size_t row)
 {

@@ -10,6 +10,7 @@
 #include "sql/eval/vector/loops.h"
 #include "sql/eval/vector/memo.h"
 #include "sql/types/container/array.h"
+#include "sql/types/text/sql_ascii.h"
 
 /* Deeper parts and longer lists go to eval.h, which needs less stack and no memory for each
  * batch. */
@@ -71,7 +72,7 @@ static status try_memo(struct vector_expr *x, struct run *r, struct live_rows li
     struct vector *column;
 
     *is_done = false;
-    if (x->memo == NULL)
+    if (x->memo == NULL || vector_has_cheap_sizes(&r->batch->columns[x->memo_slot->slot.position]))
         return STATUS_OK;
     TRY_RETURN(load_column(r, x->memo_slot->slot.position, &column));
     column->type = x->memo_slot->type;
@@ -165,6 +166,15 @@ static status compute_slot(struct vector_expr *x, struct run *r, struct live_row
         vector_to_floats(column, live, r->a);
     *out = *column;
     return STATUS_OK;
+}
+
+static status compute_slot_sizes(struct vector_expr *x, struct run *r, struct live_rows live,
+                                 struct vector *out)
+{
+    const struct vector *column = &r->batch->columns[x->e->expr->slot.position];
+
+    return vector_has_cheap_sizes(column) ? column->loader->load_sizes(column->loader, live, out)
+                                          : compute_slot(x, r, live, out);
 }
 
 static status compute_uniform(struct vector_expr *x, struct run *r, struct live_rows live,
@@ -639,6 +649,22 @@ static void compile_args(struct compiler c, struct vector_expr *x, size_t count,
     }
 }
 
+void vector_expr_want_sizes(struct vector_expr *x)
+{
+    if (x->compute == compute_relabelled)
+        vector_expr_want_sizes(x->args[0]);
+    else if (x->compute == compute_slot)
+        x->compute = compute_slot_sizes;
+}
+
+static bool returns_size(const struct sql_context *c, const struct function *fn)
+{
+    enum { OID_BYTEA_OCTET_LENGTH = 720, OID_TEXT_OCTET_LENGTH = 1374, OID_BYTEA_LENGTH = 2010 };
+
+    return fn->oid == OID_BYTEA_OCTET_LENGTH || fn->oid == OID_BYTEA_LENGTH ||
+           (fn->oid == OID_TEXT_OCTET_LENGTH && !sql_ascii_is_on(c));
+}
+
 static void compile_call(struct compiler c, struct vector_expr *x)
 {
     const struct expr         *e = x->e->expr;
@@ -657,6 +683,8 @@ static void compile_call(struct compiler c, struct vector_expr *x)
         x->is_slow = x->kernel == NULL;
     }
     compile_args(c, x, x->e->arg_count, !x->is_slow);
+    if (returns_size(x->e->context->c, e->call.fn))
+        vector_expr_want_sizes(x->args[0]);
 }
 
 /* The value of a constant or a parameter. */
@@ -773,6 +801,8 @@ static bool compile_kind(struct compiler c, struct vector_expr *x)
     if (x->compute == NULL && x->select == NULL)
         return false;
     compile_args(c, x, e->arg_count, false);
+    if (x->select == select_null_test)
+        vector_expr_want_sizes(x->args[0]);
     return true;
 }
 

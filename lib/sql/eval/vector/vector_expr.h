@@ -13,6 +13,8 @@ struct vector_expr;
 
 /* It borrows `e`, and is allocated in `owner`, which must outlive it. */
 struct vector_expr *vector_expr_new(struct arena *owner, struct eval *e);
+/* Declare that only the nulls and the sizes of its values are read. */
+void                vector_expr_want_sizes(struct vector_expr *x);
 
 /* Both functions load lazy columns of *b and change the forms of others, for the rows that are live
  * in *b at that time. Afterwards b->live may only be narrowed. MAY_YIELD. */

@@ -34,7 +34,8 @@ static status apply_filter(struct agg_op *o, struct agg_call *g, struct vector_b
     if (o->input_columns == NULL) {
         b->columns = ARENA_ARRAY(o->scratch, struct vector, b->column_count);
         for (size_t i = 0; i < b->column_count; i++) {
-            TRY_RETURN(vector_load(&o->input.columns[i], all));
+            if (!vector_has_cheap_sizes(&o->input.columns[i]))
+                TRY_RETURN(vector_load(&o->input.columns[i], all));
             b->columns[i] = o->input.columns[i];
         }
         TRY_RETURN(vector_filter(typed_of(o, &g->filter), b, o->scratch));
@@ -59,6 +60,9 @@ static status compute_call(struct agg_op *o, struct agg_call *g, struct live_row
 
     if (g->filter.eval != NULL)
         TRY_RETURN(apply_filter(o, g, &b));
+    if (g->input.kernel == KERNEL_COUNT && g->all_count == 1 && o->input_columns == NULL &&
+        !g->plan->expr->aggregate.distinct)
+        vector_expr_want_sizes(typed_of(o, g->args));
     for (size_t k = g->direct_count; k < g->all_count; k++) {
         TRY_RETURN(compute_values(o, &g->args[k], &b, g->call.arg_types[k], &g->vectors[k]));
         if (g->input.kernel == KERNEL_NONE)
@@ -134,6 +138,15 @@ static status compute_by_rows(struct agg_op *o)
     return STATUS_OK;
 }
 
+/* Datums would need all their bytes. */
+static bool has_large_values(const struct vector_batch *b)
+{
+    for (size_t i = 0; i < b->column_count; i++)
+        if (vector_has_cheap_sizes(&b->columns[i]))
+            return true;
+    return false;
+}
+
 status agg_compute_input(struct agg_op *o, const struct vector_batch *b)
 {
     struct batch datums;
@@ -141,7 +154,7 @@ status agg_compute_input(struct agg_op *o, const struct vector_batch *b)
     arena_reset(o->scratch);
     o->input = *b;
     o->input_columns = NULL;
-    if (!o->is_typed || !execution_uses_vectors(o->op.x, b->live.count)) {
+    if (!o->is_typed || !(execution_uses_vectors(o->op.x, b->live.count) || has_large_values(b))) {
         TRY_RETURN(batch_of_vectors(b, o->scratch, &datums));
         o->input_columns = datums.columns;
     }

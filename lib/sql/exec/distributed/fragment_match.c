@@ -20,10 +20,10 @@ static bool is_plain_scan(const struct op *op)
            execution_context_for(op->x, s->layout->desc) == op->x->c;
 }
 
-static bool may_probe_index(const struct op *op, const struct index_layout *ix)
+static bool may_probe(const struct op *op, slice prefix)
 {
-    return txn_may_delegate_further(
-        op->x->c->txn, (struct kv_span){ix->prefix, key_prefix_end(op->rows, ix->prefix)});
+    return txn_may_delegate_further(op->x->c->txn,
+                                    (struct kv_span){prefix, key_prefix_end(op->rows, prefix)});
 }
 
 /* Every replica of a GLOBAL table serves reads, so there is no reason to probe its leaseholder. */
@@ -32,14 +32,16 @@ static bool may_probe_rows(const struct fragment_source *f, const struct op *op)
     const struct table_layout *l = op->node->scan.layout;
 
     return f->is_read_whole && l->desc->locality != LOCALITY_GLOBAL &&
-           may_probe_index(op, &l->indexes[0]);
+           may_probe(op, l->indexes[0].prefix);
 }
 
 bool fragment_takes_scan(struct fragment_source *f, const struct op *scan)
 {
     const struct plan_scan *s = &scan->node->scan;
 
-    if (!is_plain_scan(scan) || s->unique_point)
+    if (!is_plain_scan(scan) || s->unique_point ||
+        (may_be_unfetched(s->layout, s->wanted) &&
+         !may_probe(scan, large_values_prefix(s->layout, scan->rows))))
         return false;
     f->looks_up |= s->reads_row;
     return !s->reads_row || may_probe_rows(f, scan);
@@ -116,7 +118,7 @@ static bool may_push_down_loop(const struct fragment_source *f, const struct op 
     const struct op *inner = op->right;
 
     return op->node->join.param_count > 0 && is_lookup(inner) && may_probe_rows(f, inner) &&
-           may_probe_index(inner, inner->node->scan.index) &&
+           may_probe(inner, inner->node->scan.index->prefix) &&
            !scan_is_guarded(inner, &(struct scan_guard){0});
 }
 

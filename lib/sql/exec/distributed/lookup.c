@@ -62,12 +62,28 @@ static status next_entry(struct reader *r, slice *key, slice *value)
     return found ? STATUS_OK : STATUS_NO_DATA;
 }
 
+/* The values may be on a third node. The task fails, and the gateway runs it. */
+static status leave_to_gateway(UNUSED struct large_source *s, UNUSED struct large_read *reads,
+                               UNUSED size_t count, UNUSED struct arena *a)
+{
+    return status_new(ST_FEATURE_NOT_SUPPORTED,
+                      "a lookup on another node cannot read large values");
+}
+
 static status pack_entry(struct reader *r, slice key, slice value)
 {
     const struct fragment_table *t = r->target->table;
     const struct index_layout   *ix = r->target->by_row_key ? &t->layout->indexes[0] : t->index;
+    struct large_txn_source      own = large_source_of_txn(r->c->txn);
 
+    if (r->target->is_raw) {
+        buf_append_slice(&r->rows, value);
+        return STATUS_OK;
+    }
     TRY_RETURN(table_decode_entry(t->layout, ix, r->scratch, key, value, t->wanted, &r->row));
+    TRY_RETURN(large_values_fetch(
+        t->layout, r->leaf != NULL ? &(struct large_source){leave_to_gateway} : &own.source,
+        r->scratch, t->wanted, &r->row));
     if (t->reads_row && !r->target->by_row_key) {
         buf_put_sized(&r->rows, r->row.key);
         return STATUS_OK;

@@ -44,18 +44,24 @@ struct probe probe_of_row(const struct fragment_table *t, slice row_key, struct 
     return (struct probe){.key = slice_make(key, prefix.size + row_key.size)};
 }
 
+/* The unanswered probes that follow it go along. */
+static status answer_first(struct prober *p, const struct probe_target *t, struct probe *list,
+                           size_t count, struct arena *a)
+{
+    size_t end = 0;
+
+    while (end < count && !list[end].is_answered)
+        end++;
+    return end > 0 ? p->ask(p, t, list, end, a) : STATUS_OK;
+}
+
 status probes_fetch_rows(struct prober *p, const struct fragment_table *t, struct probe *list,
                          size_t count, struct arena *a)
 {
     const struct probe_target rows = {.table = t, .by_row_key = true};
 
     for (size_t i = 0; i < count; i++) {
-        size_t end = i;
-
-        for (; end < count && !list[end].is_answered; end++)
-            continue;
-        if (end > i)
-            TRY_RETURN(p->ask(p, &rows, list + i, end - i, a));
+        TRY_RETURN(answer_first(p, &rows, list + i, count - i, a));
         if (list[i].matches.count != 1)
             return status_new(ST_INDEX_CORRUPT,
                               "index \"%s\" of relation \"%s\" has an entry for a missing row",
@@ -139,6 +145,29 @@ status probes_find(struct prober *p, const struct probe_target *t, struct probe 
         TRY_RETURN(replace_keys_by_rows(p, t->table, list, count, a));
     ASSERT(list[0].is_answered);
     return STATUS_OK;
+}
+
+/* ---- fetching large values ---- */
+
+static status probe_values(struct large_source *source, struct large_read *reads, size_t count,
+                           struct arena *a)
+{
+    const struct probed_source *s = CONTAINER_OF(source, struct probed_source, source);
+    const struct probe_target   target = {.table = s->table, .by_row_key = true, .is_raw = true};
+    struct probe               *list = ARENA_ARRAY(a, struct probe, count);
+
+    for (size_t i = 0; i < count; i++)
+        list[i].key = reads[i].key;
+    for (size_t i = 0; i < count; i++) {
+        TRY_RETURN(answer_first(s->prober, &target, list + i, count - i, a));
+        reads[i].value = list[i].matches.bytes;
+    }
+    return STATUS_OK;
+}
+
+struct probed_source large_source_of_prober(struct prober *p, const struct fragment_table *t)
+{
+    return (struct probed_source){{probe_values}, p, t};
 }
 
 /* ---- probe keys ---- */

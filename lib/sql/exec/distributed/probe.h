@@ -13,6 +13,7 @@
 #define LINERA_SQL_EXEC_DISTRIBUTED_PROBE_H
 
 #include "sql/exec/distributed/row_source.h"
+#include "sql/table/large_values.h"
 
 enum {
     PROBES_MAX = 4096,        /* batch size for one call */
@@ -40,6 +41,7 @@ struct probe_target {
     /* If set, the probes are keys of the primary index. Otherwise they are prefixes in
      * table->index. With table->reads_row, each match is then only the sized key of its row. */
     bool                         by_row_key;
+    bool                         is_raw;    /* with by_row_key: a match is the key's value */
     slice                        buckets;   /* repartition.h */
     bool                         wants_one; /* the first match is enough */
 };
@@ -69,6 +71,14 @@ struct probe     probe_of_row(const struct fragment_table *t, slice row_key, str
 /* Answer all of these probes that are not answered yet. INDEX_CORRUPT: a row is missing. */
 status MAY_YIELD probes_fetch_rows(struct prober *p, const struct fragment_table *t,
                                    struct probe *list, size_t count, struct arena *a) MUST_CHECK;
+
+/* Fetches the large values of a task's rows. */
+struct probed_source {
+    struct large_source          source;
+    struct prober               *prober;
+    const struct fragment_table *table;
+};
+struct probed_source large_source_of_prober(struct prober *p, const struct fragment_table *t);
 
 /* ---- encoding of answers ---- */
 

@@ -8,6 +8,7 @@
 #include "sql/exec/scan/block_batch.h"
 #include "sql/exec/distributed/fragment.h"
 #include "sql/exec/distributed/packed_columns.h"
+#include "sql/exec/scan/large_batch.h"
 #include "sql/knobs.h"
 
 struct task {
@@ -24,6 +25,8 @@ struct task {
     struct probe               *rows_of_entries; /* per batch row, if the index is not covering */
     struct block_slice          block_slice;     /* the unread part of the last one */
     struct block_batch         *blocks;          /* NULL if the scan reads none */
+    struct large_batch         *large;           /* NULL until a row has large values */
+    struct probed_source        large_source;
     struct buf                  output;
     uint64_t                    output_rows;
     struct buf                  last_key;
@@ -50,9 +53,26 @@ static bool has_reached_limit(const struct task *p)
            env_mono_us(p->context.env) >= p->until_us;
 }
 
-static status put_entry(struct task *p, struct arena *a, slice key, slice value, struct batch *b)
+static struct column_request request_of(const struct task *p)
 {
     const struct fragment_table *t = &p->fragment.table;
+
+    return (struct column_request){t->layout, t->index, t->columns, t->column_count};
+}
+
+static void note_large(struct task *p, struct op *op, const struct batch *b)
+{
+    if (p->large == NULL) {
+        p->large_source = large_source_of_prober(p->entries.prober, &p->fragment.table);
+        p->large = large_batch_new(op, request_of(p), &p->large_source.source, b);
+    }
+    large_batch_add(p->large, b->rows, p->row.large);
+}
+
+static status put_entry(struct task *p, struct op *op, slice key, slice value, struct batch *b)
+{
+    const struct fragment_table *t = &p->fragment.table;
+    struct arena                *a = op->rows;
 
     TRY_RETURN(table_decode_entry(t->layout, t->index, a, key, value, t->wanted, &p->row));
     if (t->reads_row)
@@ -61,6 +81,8 @@ static status put_entry(struct task *p, struct arena *a, slice key, slice value,
         b->columns[i].values[b->rows] = p->row.values[t->columns[i] - 1];
         b->columns[i].nulls[b->rows] = p->row.nulls[t->columns[i] - 1];
     }
+    if (UNLIKELY(p->row.large != NULL) && !t->reads_row)
+        note_large(p, op, b);
     b->rows++;
     return STATUS_OK;
 }
@@ -98,14 +120,7 @@ static status read_entry(struct task *p, struct op *op, bool copies, slice key, 
         TRY_RETURN(arena_try_copy(op->rows, key, &key));
         TRY_RETURN(arena_try_copy(op->rows, value, &value));
     }
-    return put_entry(p, op->rows, key, value, b);
-}
-
-static struct column_request request_of(const struct task *p)
-{
-    const struct fragment_table *t = &p->fragment.table;
-
-    return (struct column_request){t->layout, t->index, t->columns, t->column_count};
+    return put_entry(p, op, key, value, b);
 }
 
 /* Move rows from the current block slice into the batch. */
@@ -139,7 +154,7 @@ static status read_batch(struct task *p, struct op *op, bool copies, struct batc
     if (reads_blocks && p->blocks == NULL)
         TRY_RETURN(block_batch_new(op, request, NULL, b, &p->blocks));
     while (b->rows < op->x->eval.batch_rows && rows_left(p) > 0 &&
-           !KNOB_REACHED(size, DISTRIBUTED_OUTPUT_SIZE)) {
+           !KNOB_REACHED(size, DISTRIBUTED_OUTPUT_SIZE) && !large_batch_is_full(p->large)) {
         struct txn_found e = {0};
         status           st;
 
@@ -179,6 +194,7 @@ static status give_entries(struct row_source *g, struct op *op, const struct row
             return STATUS_NO_DATA;
         if (p->blocks != NULL)
             block_batch_begin(p->blocks);
+        large_batch_begin(p->large);
         st = read_batch(p, op, has_slices(shape) && !p->fragment.table.reads_row, b);
         p->has_ended = st == STATUS_NO_DATA;
         if (!p->has_ended)
@@ -186,6 +202,8 @@ static status give_entries(struct row_source *g, struct op *op, const struct row
     }
     if (p->blocks != NULL && block_batch_has_blocks(p->blocks))
         g->vectors = block_batch_finish(p->blocks, b->rows);
+    if (large_batch_has_values(p->large))
+        g->vectors = large_batch_defer(p->large, g->vectors);
     return p->fragment.table.reads_row ? fetch_rows(p, op, shape, b) : STATUS_OK;
 }
 

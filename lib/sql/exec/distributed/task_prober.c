@@ -154,6 +154,7 @@ static void fill_call(const struct round *r, const struct group *s, struct node_
 
         m->table = pb_bytes(t->table->bytes);
         m->by_row_key = t->by_row_key;
+        m->is_raw = t->is_raw;
         request_put_read(&r->task_prober->read, &call->request);
         call->request.observed = o != NULL ? o->ts : 0;
     }
@@ -261,7 +262,7 @@ static status ask(struct prober *p, const struct probe_target *t, struct probe *
     if (t->table != NULL && k->read.ts == 0)
         return read_with_transaction(k, t, list, count, a);
     TRY_RETURN(VIA_STORE_THREAD(ask_nodes)(k, t, list, count, a));
-    if (t->table != NULL && !k->read.as_of)
+    if (t->table != NULL && !t->is_raw && !k->read.as_of)
         note_reads(k, t, list, count, a);
     return arena_check(a);
 }

@@ -166,10 +166,12 @@ static status look_up(struct serving *v, const Distributed__Probes *m, struct bu
     const struct leaf_state w = {.span = {SLICE_EMPTY, slice_cstr("-")},
                                  .read = request_take_read(v->request)};
     struct fragment_table   table;
-    struct probe_target     target = {
-            .table = &table, .by_row_key = m->by_row_key, .wants_one = m->wants_one};
-    struct remote_leaf *d;
-    status              st;
+    struct probe_target     target = {.table = &table,
+                                      .by_row_key = m->by_row_key,
+                                      .is_raw = m->is_raw,
+                                      .wants_one = m->wants_one};
+    struct remote_leaf     *d;
+    status                  st;
 
     TRY_RETURN(fragment_decode_table(v->results, pb_slice(m->table), &table));
     TRY_RETURN(remote_leaf_open(v->host.env, v->server->kv, &w, &d));

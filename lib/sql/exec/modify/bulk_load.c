@@ -12,6 +12,7 @@
 #include "sql/exec/flat_row.h"
 #include "sql/exec/spill.h"
 #include "sql/table/entry_batch.h"
+#include "sql/table/large_values.h"
 #include "sql/table/table_build.h"
 #include "sql/table/table_load.h"
 #include "txn/knobs.h"
@@ -28,7 +29,9 @@ enum {
 struct load_index {
     struct txn_duplicate_handler on_duplicate;
     struct load_table           *owner;
-    size_t                       position; /* in the layout */
+    size_t                       position; /* in the layout; its index count: the large values */
+    slice                        prefix;
+    bool                         is_unique;
     struct entry_batch           batch;
     struct spill_tape          **tapes; /* oldest first */
     size_t                       tape_count, tape_capacity;
@@ -64,16 +67,6 @@ struct bulk_load {
         struct buf         key, value;
     } duplicate;
 };
-
-static const struct index_layout *layout_of(const struct load_index *x)
-{
-    return &table_layout_of(x->owner->table)->indexes[x->position];
-}
-
-static bool is_unique(const struct load_index *x)
-{
-    return x->position == 0 || layout_of(x)->desc->unique;
-}
 
 /* ---- duplicates ---- */
 
@@ -135,8 +128,7 @@ static void empty_batches(struct bulk_load *l)
     l->size = 0;
     for (struct load_table **t = l->tables; t < l->tables + l->table_count; t++)
         for (struct load_index *x = (*t)->indexes; x < (*t)->indexes + (*t)->index_count; x++)
-            x->batch =
-                (struct entry_batch){.arena = l->entries, .prefix_size = layout_of(x)->prefix.size};
+            x->batch = (struct entry_batch){.arena = l->entries, .prefix_size = x->prefix.size};
 }
 
 static status spill_batch(struct bulk_load *l, struct load_index *x)
@@ -281,7 +273,7 @@ static status write_merged(struct load_index *x, const struct merge *m, bool is_
 {
     struct bulk_load      *l = x->owner->load;
     SCOPED(buf) struct buf previous = {.heap = env_heap(l->c->env)};
-    bool                   checks = is_unique(x);
+    bool                   checks = x->is_unique;
 
     for (size_t count = 0; merge_least(m)->key.size > 0; count++) {
         const struct merge_input *in = merge_least(m);
@@ -315,9 +307,9 @@ static status flush_index(struct load_index *x, bool *is_direct)
     struct txn_load  *direct = NULL;
     status            st;
 
-    if (x->size == 0 || (l->only_checks && !is_unique(x)))
+    if (x->size == 0 || (l->only_checks && !x->is_unique))
         return STATUS_OK;
-    if (*is_direct && is_unique(x))
+    if (*is_direct && x->is_unique)
         TRY_RETURN(
             txn_claim_empty_span(l->c->txn, buf_slice(&x->first), buf_slice(&x->last), is_direct));
     if (*is_direct && !l->only_checks)
@@ -336,7 +328,7 @@ static bool claims_would_block(const struct load_table *t)
     for (size_t i = table_layout_of(t->table)->desc->has_row_id; i < t->index_count; i++) {
         const struct load_index *x = &t->indexes[i];
 
-        if (x->size > 0 && is_unique(x) &&
+        if (x->size > 0 && x->is_unique &&
             !txn_span_lock_is_cheap(t->load->c->txn, buf_slice(&x->first)))
             return true;
     }
@@ -392,7 +384,7 @@ static int compare_tables(const void *a, const void *b, UNUSED void *ctx)
 {
     const struct load_table *const *x = a, *const *y = b;
 
-    return slice_cmp(layout_of((*x)->indexes)->prefix, layout_of((*y)->indexes)->prefix);
+    return slice_cmp((*x)->indexes->prefix, (*y)->indexes->prefix);
 }
 
 /* All loads lock their keys in one order, so that their flushes do not deadlock. */
@@ -440,16 +432,21 @@ static struct load_table *add_table(struct bulk_load *l, struct write_target *ta
 {
     struct table              *table = write_target_table(target);
     const struct table_layout *layout = table_layout_of(table);
-    struct load_table         *t =
-        arena_zalloc(l->op->x->arena, 1, sizeof *t + layout->index_count * sizeof *t->indexes);
+    size_t                     count = layout->index_count + (layout->large_column_count > 0);
+    struct load_table *t = arena_zalloc(l->op->x->arena, 1, sizeof *t + count * sizeof *t->indexes);
 
-    *t = (struct load_table){{add_entry}, l, target, table, .index_count = layout->index_count};
-    for (size_t i = 0; i < t->index_count; i++) {
-        t->indexes[i] = (struct load_index){
-            .on_duplicate.object = note_duplicate,
-            .owner = t,
-            .position = i,
-            .batch = {.arena = l->entries, .prefix_size = layout->indexes[i].prefix.size}};
+    *t = (struct load_table){{add_entry}, l, target, table, .index_count = count};
+    for (size_t i = 0; i < count; i++) {
+        const struct index_layout *ix = i < layout->index_count ? &layout->indexes[i] : NULL;
+        slice prefix = ix != NULL ? ix->prefix : large_values_prefix(layout, l->op->x->arena);
+
+        t->indexes[i] =
+            (struct load_index){.on_duplicate.object = note_duplicate,
+                                .owner = t,
+                                .position = i,
+                                .prefix = prefix,
+                                .is_unique = i == 0 || (ix != NULL && ix->desc->unique),
+                                .batch = {.arena = l->entries, .prefix_size = prefix.size}};
         buf_init(&t->indexes[i].first, env_heap(l->c->env));
         buf_init(&t->indexes[i].last, env_heap(l->c->env));
     }

@@ -11,6 +11,7 @@
 #include "sql/catalog/statistics.h"
 #include "sql/exec/modify/bulk_load.h"
 #include "sql/exec/modify/modify_internal.h"
+#include "sql/exec/scan/large_batch.h"
 #include "sql/knobs.h"
 #include "sql/sequence/sequence.h"
 #include "sql/value_log.h"
@@ -444,6 +445,8 @@ static status take_batch(struct modify_op *o, const struct batch *b, status *res
     }
     if (gathers(o, is_remote))
         TRY_RETURN(op_gather(o->op.left, o->op.rows, &b, &calls, rest));
+    if (!o->needs_columns && o->has_seen_rows) /* only the row lists its large values */
+        o->needs_columns = scan_has_met_large(o->op.left);
     if (is_remote && (batch_live_count(b) > 1 || o->plan->kind == QUERY_INSERT))
         TRY_RETURN(modify_expect_locks(o, b));
     return modify_batch(o, b, calls != NULL && calls[0] != execution_calls(x) ? calls : NULL);

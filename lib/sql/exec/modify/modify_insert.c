@@ -54,6 +54,7 @@ static status conflict_update(struct modify_op *o, slice key, uint32_t mark, boo
         return STATUS_OK;
     if (lock.own_command)
         return cannot_affect_twice();
+    TRY_RETURN(modify_fetch_old(o));
     TRY_RETURN(modify_run_checks(o, ROW_CHECK_CONFLICT_UPDATE, &o->old));
     TRY_RETURN(modify_run_checks(o, ROW_CHECK_CONFLICT_READ, &o->old));
     TRY_RETURN(modify_run_checks(o, ROW_CHECK_CONFLICT_VIEW, &o->old));
@@ -108,6 +109,7 @@ status modify_assign_new_row(struct modify_op *o, size_t first, size_t count)
     if (o->at != &o->named)
         modify_switch_to(o, &o->named);
     memset(o->row.nulls, true, o->columns);
+    o->row.large = NULL;
     return modify_assign(o, first, count);
 }
 

@@ -53,8 +53,10 @@ struct modify_op {
     /* The value of execution_calls() for the current row, if the input has run ahead of it; else
      * 0. */
     uint64_t                   row_calls;
-    struct lines_ahead        *lines; /* modify_speculate.c; NULL: none were read ahead */
-    struct bulk_load          *load;  /* NULL: rows are inserted one by one */
+    struct lines_ahead        *lines;        /* modify_speculate.c; NULL: none were read ahead */
+    struct bulk_load          *load;         /* NULL: rows are inserted one by one */
+    const bool                *used_columns; /* modify_fetch_old(); NULL: all */
+    bool                       knows_used_columns;
     bool                       has_tried_load;
     bool needs_columns;   /* of the stored row; a plain DELETE needs only its input */
     bool is_large;        /* a DELETE that has begun to write in bulk */
@@ -94,6 +96,7 @@ static inline void copy_old_row(struct modify_op *o)
 {
     memcpy(o->row.values, o->old.values, o->at->layout->column_count * sizeof *o->row.values);
     memcpy(o->row.nulls, o->old.nulls, o->at->layout->column_count);
+    o->row.large = o->old.large;
 }
 
 static inline void bind_row_key(struct modify_op *o, const struct table_row *row)
@@ -176,6 +179,8 @@ status modify_switch_to_partition(struct modify_op *o, struct write_member *m) M
 
 /* ---- modify_row.c ---- */
 
+/* Call it when o->old has been read. It fetches the large values that the statement uses. */
+status modify_fetch_old(struct modify_op *o) MUST_CHECK;
 status modify_run_checks(struct modify_op *o, enum row_check_kind kind, const struct table_row *row)
     MUST_CHECK;
 /* Policies come first: a role that may not write the row learns nothing from constraints. */

@@ -50,8 +50,10 @@ status merge_choose_before_lock(struct modify_op *o, slice key, const struct mer
     while (first < end && first->match != match)
         first++;
     if (first < end && first->condition >= 0) {
-        TRY_RETURN(
-            table_get(write_target_table(o->target), key, o->op.rows, NULL, &o->old, &found));
+        TRY_RETURN(table_get_stored(write_target_table(o->target), key, o->op.rows, NULL, &o->old,
+                                    &found));
+        if (found)
+            TRY_RETURN(modify_fetch_old(o));
         wide_target(o, &o->old);
     }
     *out = NULL;
@@ -97,6 +99,7 @@ static status merge_stored_row(struct modify_op *o, slice key, bool *is_matched)
     *is_matched &= lock.found;
     if (!lock.found)
         return STATUS_OK;
+    TRY_RETURN(modify_fetch_old(o));
     wide_target(o, &o->old);
     if (lock.changed)
         TRY_RETURN(choose_again(o, is_matched, &action));

@@ -4,8 +4,48 @@
 #include "sql/bind/rewrite/trigger.h"
 #include "sql/exec/modify/modify_internal.h"
 #include "sql/table/disclose.h"
+#include "sql/table/large_values.h"
 #include "sql/value_log.h"
 #include "txn/nest.h"
+
+/* ---- large values ---- */
+
+/* The error of a view's check shows the whole row, after it was written. */
+static const bool *find_used_columns(const struct modify_op *o)
+{
+    const struct plan_modify *m = o->plan;
+    const struct on_conflict *k = m->on_conflict;
+    const bool               *written = write_used_columns(o->named.target);
+    bool                     *marks;
+
+    if (written == NULL || m->has_members)
+        return NULL;
+    marks = memcpy(arena_alloc(o->op.x->arena, o->columns), written, o->columns);
+    for (size_t i = 0; i < m->check_count; i++) {
+        if (m->checks[i].kind == ROW_CHECK_VIEW)
+            return NULL;
+        expr_mark_columns(m->checks[i].condition, marks, o->columns);
+    }
+    for (size_t i = 0; m->kind != QUERY_INSERT && i < m->assignment_count; i++)
+        expr_mark_columns(m->assignments[i].value, marks, o->columns);
+    for (size_t i = 0; i < m->returning_count; i++)
+        expr_mark_columns(m->returning[i], marks, o->columns);
+    for (size_t i = 0; k != NULL && i < k->set_count; i++)
+        expr_mark_columns(k->sets[i].value, marks, o->columns);
+    expr_mark_columns(k != NULL ? k->where : NULL, marks, o->columns);
+    expr_mark_columns(m->recheck, marks, o->columns);
+    return marks;
+}
+
+status modify_fetch_old(struct modify_op *o)
+{
+    if (LIKELY(o->old.large == NULL))
+        return STATUS_OK;
+    if (!o->knows_used_columns)
+        o->used_columns = find_used_columns(o);
+    o->knows_used_columns = true;
+    return table_fetch(write_target_table(o->target), o->op.rows, o->used_columns, &o->old);
+}
 
 /* ---- row checks ---- */
 
@@ -151,10 +191,12 @@ static void note_old_row(const struct modify_op *o)
 
     if (o->op.x->c->values == NULL)
         return;
+    if (o->old.large != NULL)
+        hash = hash_bytes(o->old.large->bytes.data, o->old.large->bytes.size, hash);
     for (size_t i = 0; i < l->column_count; i++) {
         const datum *v = &o->old.values[i];
 
-        if (o->old.nulls[i])
+        if (o->old.nulls[i] || (l->types[i]->datum_kind == DATUM_SLICE && is_unfetched(v->s)))
             hash++;
         else if (l->types[i]->datum_kind == DATUM_SLICE)
             hash = hash_bytes(v->s.data, v->s.size, hash);
@@ -268,6 +310,7 @@ static void take_indexed_columns(struct modify_op *o)
     size_t                    first = o->columns + o->inputs - m->indexed_count;
 
     memset(o->old.nulls, true, o->columns);
+    o->old.large = NULL;
     for (size_t i = 0; i < m->indexed_count; i++) {
         o->old.values[m->indexed_columns[i] - 1] = o->wide[first + i];
         o->old.nulls[m->indexed_columns[i] - 1] = o->wide_nulls[first + i];
@@ -294,6 +337,7 @@ static status lock_row(struct modify_op *o, slice key, bool *take)
     *take = lock.found && !lock.own_command;
     if (!*take || (!o->needs_columns && !lock.changed))
         return STATUS_OK;
+    TRY_RETURN(modify_fetch_old(o));
     wide_target(o, &o->old);
     if (lock.changed && o->recheck != NULL)
         return eval_condition(o->recheck, &wide, o->op.rows, take);

@@ -11,6 +11,7 @@
 #include "sql/exec/distributed/row_source.h"
 #include "sql/exec/distributed/portable.h"
 #include "sql/func/aggregate/aggregate_split.h"
+#include "sql/table/large_values.h"
 #include "sql/table/table_regions.h"
 #include "sql/types/tid.h"
 
@@ -280,13 +281,18 @@ static void copy_index(struct copier *k, const struct table_layout *l,
     }
 }
 
+static void share_writes(struct copier *k, slice prefix)
+{
+    struct kv_span keys = {prefix, key_prefix_end(k->a, prefix)};
+
+    need(k, k->is_refused || txn_share_writes(k->x->c->txn, keys, k->a, &k->out->writes));
+}
+
 static void copy_read_index(struct copier *k, const struct table_layout *l,
                             const struct index_layout *from, struct index_layout *ix)
 {
-    struct kv_span keys = {from->prefix, key_prefix_end(k->a, from->prefix)};
-
     copy_index(k, l, from, ix);
-    need(k, k->is_refused || txn_share_writes(k->x->c->txn, keys, k->a, &k->out->writes));
+    share_writes(k, from->prefix);
 }
 
 /* A column that is only skipped may have any type. */
@@ -342,6 +348,8 @@ static void copy_table(struct copier *k, struct plan_scan *s)
     copy_read_index(k, from, &from->indexes[0], &l->indexes[0]);
     if (l->index_count == 2)
         copy_read_index(k, from, s->index, &l->indexes[1]);
+    if (may_be_unfetched(from, s->wanted))
+        share_writes(k, large_values_prefix(from, k->a));
     s->layout = l;
     s->index = &l->indexes[l->index_count - 1];
     if (k->filled != NULL)

@@ -4,6 +4,7 @@
 #include "sql/eval/vector/loops.h"
 #include "sql/exec/scan/chunk_choice.h"
 #include "sql/exec/scan/scan_dictionary.h"
+#include "sql/table/large_values.h"
 #include "sql/types/number/numeric_small.h"
 
 _Static_assert((int)COLUMN_BLOCK_ROWS_MAX <= (int)BATCH_ROWS_MAX, "`ascending` serves both");
@@ -343,6 +344,20 @@ static status load_datums(const struct loading *l, struct vector *v)
     return STATUS_OK;
 }
 
+static bool has_unfetched(const struct loading *l)
+{
+    const struct type *t = column_in(l, &l->batch->segments[0])->type;
+
+    for (size_t i = 0; t != NULL && t->datum_kind == DATUM_SLICE && i < l->batch->single_count;
+         i++) {
+        size_t slot = l->batch->single_slots[i];
+
+        if (!l->singles->nulls[slot] && is_unfetched(l->singles->values[slot].s))
+            return true;
+    }
+    return false;
+}
+
 static status load_column(struct vector_loader *base, struct live_rows live, struct vector *out)
 {
     struct column_loader *loader = CONTAINER_OF(base, struct column_loader, base);
@@ -350,12 +365,13 @@ static status load_column(struct vector_loader *base, struct live_rows live, str
     struct loading l = {b, loader, live, b->op->rows, &b->singles->columns[loader->at], NULL};
     struct vector  v;
     status         st = STATUS_NO_DATA;
+    bool           is_readable = !has_unfetched(&l); /* also at the rows that are not live */
 
     if (may_have_nulls(&l))
         l.nulls = ARENA_ARRAY(l.arena, bool, live.size);
-    if (loader->form != VECTOR_DATUMS)
+    if (is_readable && loader->form != VECTOR_DATUMS)
         st = load_numbers(&l, &v);
-    if (st == STATUS_NO_DATA)
+    if (is_readable && st == STATUS_NO_DATA)
         st = load_codes(&l, &v);
     TRY_RETURN(st == STATUS_NO_DATA ? load_datums(&l, &v) : st);
     for (size_t i = 0; l.nulls != NULL && i < b->single_count; i++)
@@ -385,7 +401,7 @@ status block_batch_new(struct op *op, struct column_request request, const struc
         uint32_t type = singles->columns[i].type;
 
         loaders[i] = (struct column_loader){
-            .base = {load_column}, .batch = b, .at = i, .form = vector_form_of(type)};
+            .base.load = load_column, .batch = b, .at = i, .form = vector_form_of(type)};
         b->vectors.columns[i] =
             (struct vector){.type = type, .form = VECTOR_LAZY, .loader = &loaders[i].base};
     }

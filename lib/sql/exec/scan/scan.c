@@ -41,8 +41,7 @@ static status scan_open(struct op *op)
         o->copies |= t == NULL || t->datum_kind == DATUM_SLICE;
     }
     o->copies |= s->reads_row || !s->covering;
-    if (!s->unique_point && !s->reverse)
-        op->next_vectors = scan_next_vectors;
+    op->next_vectors = scan_next_vectors;
     if (op->node->child_count > 0)
         o->finders = ARENA_ARRAY(x->arena, struct op *, op->node->child_count);
     for (size_t i = 0; i < op->node->child_count; i++)
@@ -129,6 +128,11 @@ void scan_expect_offset(struct op *op, uint64_t skipped, uint64_t rows)
 struct top_bound *scan_top_bound(struct op *scan)
 {
     return &((struct scan_op *)scan)->top;
+}
+
+bool scan_has_met_large(const struct op *scan)
+{
+    return ((const struct scan_op *)scan)->has_met_large;
 }
 
 /* ---- prefetching ---- */
@@ -367,6 +371,13 @@ void scan_expect_locks(struct op *op, const struct txn_expected_lock *how)
 
 /* ---- rows ---- */
 
+static struct column_request request_of(const struct scan_op *o)
+{
+    const struct plan_scan *s = &o->op.node->scan;
+
+    return (struct column_request){s->layout, o->index, s->columns, s->column_count};
+}
+
 static void put_row(struct scan_op *o, size_t at)
 {
     const struct plan_scan *s = &o->op.node->scan;
@@ -389,12 +400,34 @@ static void put_row(struct scan_op *o, size_t at)
     }
 }
 
-/* Fetch the row that an index entry points to. *found is false if the entry is stale. */
+static NOINLINE void note_large(struct scan_op *o, size_t at)
+{
+    o->has_met_large = true;
+    if (o->large == NULL) {
+        o->large_source = large_source_of_txn(o->txn);
+        o->large = large_batch_new(&o->op, request_of(o), &o->large_source.source, &o->raw);
+    }
+    large_batch_add(o->large, at, o->row.large);
+    if (large_batch_is_full(o->large))
+        o->batch_rows = MIN(o->batch_rows, at + 1);
+}
+
+/* Add o->row to the batch. */
+static void add_row(struct scan_op *o, size_t *count)
+{
+    put_row(o, *count);
+    if (UNLIKELY(o->row.large != NULL))
+        note_large(o, *count);
+    ++*count;
+}
+
+/* Fetch the row that an index entry points to, without its large values. *found is false if the
+ * entry is stale. */
 static status fetch_row(struct scan_op *o, slice row_key, const bool *wanted, bool *found)
 {
     const struct plan_scan *s = &o->op.node->scan;
 
-    TRY_RETURN(table_get(o->table, row_key, o->op.rows, wanted, &o->row, found));
+    TRY_RETURN(table_get_stored(o->table, row_key, o->op.rows, wanted, &o->row, found));
     if (*found || s->index->may_be_stale)
         return STATUS_OK;
     return status_new(ST_INDEX_CORRUPT,
@@ -438,6 +471,8 @@ static status read_entry(struct scan_op *o, slice key, slice value, bool is_kept
     if (UNLIKELY(o->index->may_be_stale)) {
         TRY_RETURN(sql_maybe_yield(o->op.x->c));
         TRY_RETURN(fetch_row(o, o->row.key, NULL, &found));
+        if (found)
+            TRY_RETURN(table_fetch(o->table, o->op.rows, NULL, &o->row));
         if (found && o->guards != NULL)
             TRY_RETURN(is_visible(o, *count, &found));
         if (found)
@@ -446,7 +481,8 @@ static status read_entry(struct scan_op *o, slice key, slice value, bool is_kept
         TRY_RETURN(fetch_row(o, o->row.key, s->wanted, &found));
     }
     if (found && (LIKELY(!s->by_ctid) || scan_wants_version(o)))
-        put_row(o, (*count)++);
+        add_row(o, count);
+    o->row.large = NULL; /* the next row may be only a key */
     return STATUS_OK;
 }
 
@@ -462,7 +498,7 @@ static status read_point(struct scan_op *o, size_t position, size_t *count)
         if (o->subspans.region_partitions.labels[0].size > 0)
             o->row.key =
                 arena_copy(o->op.rows, slice_from(point_key(o, span, 0), o->index->prefix.size));
-        put_row(o, (*count)++);
+        add_row(o, count);
         return STATUS_OK;
     }
     for (size_t i = 0, before = *count; i < o->subspans.region_partitions.count && *count == before;
@@ -620,7 +656,7 @@ static status next_scanned(struct scan_op *o, size_t *count)
     size_t rows_max = o->batch_rows, more;
     bool   is_kept = false;
 
-    while (*count < rows_max) {
+    while (*count < MIN(rows_max, o->batch_rows)) {
         slice  key, value;
         status st = reach_cursor(o, *count);
 
@@ -674,7 +710,8 @@ static status search_batch(struct scan_op *o, size_t *count)
         if (o->op.node->scan.reads_row)
             TRY_RETURN(fetch_row(o, keys[i], o->op.node->scan.wanted, &exists));
         if (exists)
-            put_row(o, (*count)++);
+            add_row(o, count);
+        o->row.large = NULL;
     }
     return st;
 }
@@ -740,30 +777,32 @@ static status read_batch(struct scan_op *o, size_t *count)
     return st;
 }
 
-static status scan_next(struct op *op, const struct batch **out)
+/* Into o->raw. */
+static status next_unfetched(struct scan_op *o)
 {
-    struct scan_op *o = (struct scan_op *)op;
-    size_t          count = 0;
+    size_t count = 0;
 
     if (!o->has_spans)
         TRY_RETURN(scan_find_spans(o));
+    large_batch_begin(o->large);
     TRY_RETURN(read_batch(o, &count));
     if (count == 0)
         return STATUS_NO_DATA;
     o->has_given = true;
     o->raw.rows = count;
-    *out = &o->raw;
     return STATUS_OK;
 }
 
-/* ---- column blocks ---- */
-
-static struct column_request request_of(const struct scan_op *o)
+static status scan_next(struct op *op, const struct batch **out)
 {
-    const struct plan_scan *s = &o->op.node->scan;
+    struct scan_op *o = (struct scan_op *)op;
 
-    return (struct column_request){s->layout, o->index, s->columns, s->column_count};
+    TRY_RETURN(next_unfetched(o));
+    *out = &o->raw;
+    return large_batch_has_values(o->large) ? large_batch_fetch(o->large) : STATUS_OK;
 }
+
+/* ---- column blocks ---- */
 
 /* Most scans end with their first batch, and need none of this. */
 static bool should_read_blocks(const struct scan_op *o)
@@ -771,8 +810,8 @@ static bool should_read_blocks(const struct scan_op *o)
     struct column_request request = request_of(o);
 
     if ((!o->has_given && !KNOB_EXCEEDED(o->batch_rows, SCAN_FIRST_ROWS)) || o->by_points ||
-        o->walk != NULL || o->search != NULL || o->op.is_loose ||
-        (o->cursor == NULL && o->span_at == o->span_count))
+        o->op.node->scan.unique_point || o->op.node->scan.reverse || o->walk != NULL ||
+        o->search != NULL || o->op.is_loose || (o->cursor == NULL && o->span_at == o->span_count))
         return false;
     return !(o->op.node->scan.merges_shards && subspan_count(o->subspans) > 1) &&
            !fetches_rows(o) && !o->index->may_be_stale && block_columns_serve(&request) &&
@@ -784,6 +823,7 @@ static status read_block_slice(struct scan_op *o, size_t *count)
 {
     slice key, value;
 
+    o->has_met_large |= block_has_large_values(o->block_slice.block);
     if (block_batch_add(o->blocks, &o->block_slice, o->batch_rows, count))
         return STATUS_OK;
     block_entry(o->block_slice.block, o->block_slice.from++, o->op.rows, &key, &value);
@@ -829,30 +869,40 @@ static status next_from_blocks(struct scan_op *o, size_t *count)
     return STATUS_OK;
 }
 
+/* Sets *vectors if the batch has rows of blocks. */
+static status next_with_blocks(struct scan_op *o, const struct vector_batch **vectors)
+{
+    size_t count = 0;
+    status st;
+
+    o->batch_rows = MIN(o->batch_rows, o->op.x->eval.batch_rows);
+    if (o->blocks == NULL)
+        TRY_RETURN(block_batch_new(&o->op, request_of(o), &o->top, &o->raw, &o->blocks));
+    block_batch_begin(o->blocks);
+    large_batch_begin(o->large);
+    st = next_from_blocks(o, &count);
+    if (count == 0 || (!st_ok(st) && st != STATUS_NO_DATA))
+        return st;
+    o->batch_rows = op_next_batch_rows(&o->op, o->batch_rows);
+    o->raw.rows = count;
+    if (block_batch_has_blocks(o->blocks))
+        *vectors = block_batch_finish(o->blocks, count);
+    return STATUS_OK;
+}
+
 static status scan_next_vectors(struct op *op, const struct vector_batch **vectors,
                                 const struct batch **datums)
 {
     struct scan_op *o = (struct scan_op *)op;
-    size_t          count = 0;
-    status          st;
 
+    *vectors = NULL;
     if (!o->has_spans)
         TRY_RETURN(scan_find_spans(o));
     o->reads_blocks = o->reads_blocks || should_read_blocks(o);
-    if (!o->reads_blocks)
-        return scan_next(op, datums);
-    o->batch_rows = MIN(o->batch_rows, op->x->eval.batch_rows);
-    if (o->blocks == NULL)
-        TRY_RETURN(block_batch_new(op, request_of(o), &o->top, &o->raw, &o->blocks));
-    block_batch_begin(o->blocks);
-    st = next_from_blocks(o, &count);
-    if (count == 0 || (!st_ok(st) && st != STATUS_NO_DATA))
-        return st;
-    o->batch_rows = op_next_batch_rows(op, o->batch_rows);
-    o->raw.rows = count;
-    if (block_batch_has_blocks(o->blocks))
-        *vectors = block_batch_finish(o->blocks, count);
-    else
+    TRY_RETURN(o->reads_blocks ? next_with_blocks(o, vectors) : next_unfetched(o));
+    if (UNLIKELY(large_batch_has_values(o->large)))
+        *vectors = large_batch_defer(o->large, *vectors);
+    if (*vectors == NULL)
         *datums = &o->raw;
     return STATUS_OK;
 }

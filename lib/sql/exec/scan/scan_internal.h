@@ -6,6 +6,7 @@
 #include "sql/exec/scan/block_batch.h"
 #include "sql/exec/scan/guard_lock.h"
 #include "sql/exec/scan/key_spans.h"
+#include "sql/exec/scan/large_batch.h"
 #include "sql/exec/scan/nearest_scan.h"
 #include "sql/table/table_shards.h"
 #include "txn/exempt.h"
@@ -71,6 +72,9 @@ struct scan_op {
     struct top_bound           top;
     struct block_slice         block_slice; /* the unread part of the cursor's last one */
     struct block_batch        *blocks;      /* NULL until the first block slice */
+    struct large_batch        *large;       /* NULL until a row has large values */
+    struct large_txn_source    large_source;
+    bool                       has_met_large; /* scan_has_met_large() */
 };
 
 /* Evaluate the bounds, or run the finders, and fill o->spans. Takes no guard lock and leaves

@@ -1,5 +1,6 @@
 #include "sql/plan/cost/bulk.h"
 
+#include "sql/knobs.h"
 #include "sql/plan/cost/relation_rows.h"
 #include "sql/plan/hash_memory.h"
 #include "sql/table/block_columns.h"
@@ -64,7 +65,8 @@ static bool has_wide_rows(const struct rel *r)
     for (size_t i = 0; r->stats != NULL && i < r->stats->column_count; i++) {
         const struct column_statistics *c = &r->stats->columns[i];
 
-        if (c->distinct <= 0 || c->distinct > DICTIONARY_VALUES_MAX)
+        if ((c->distinct <= 0 || c->distinct > DICTIONARY_VALUES_MAX) &&
+            c->width < (double)KNOB(LARGE_VALUE_SIZE_MIN))
             width += c->width * (1 - c->null_fraction);
     }
     return width > COLUMNAR_WIDTH_MAX;

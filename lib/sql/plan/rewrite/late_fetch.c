@@ -1,5 +1,5 @@
-/* Late fetch, also known as a deferred join. With a large OFFSET, a subquery finds the primary keys
- * of the page, and only their rows are fetched:
+/* Late fetch, also known as a deferred join. With a large OFFSET or large values, a subquery finds
+ * the primary keys of the page, and only their rows are fetched:
  *
  *     SELECT t.* FROM t WHERE c ORDER BY k OFFSET 50000 LIMIT 20
  *     SELECT t.* FROM (SELECT id FROM t WHERE c ORDER BY k OFFSET 50000 LIMIT 20) page
@@ -17,11 +17,10 @@ enum {
 
 static bool is_plain_page(const struct query *q)
 {
-    return q->kind == QUERY_SELECT && q->offset != NULL && q->limit != NULL && q->sort_count > 0 &&
-           q->from != NULL && !q->limit_with_ties && !q->has_aggregates && !q->has_group &&
-           q->having == NULL && !q->has_windows && !q->has_set_calls && !q->distinct &&
-           q->distinct_on_count == 0 && q->lock_count == 0 && q->cte_count == 0 &&
-           q->table_count < RELS_MAX / 2;
+    return q->kind == QUERY_SELECT && q->limit != NULL && q->sort_count > 0 && q->from != NULL &&
+           !q->limit_with_ties && !q->has_aggregates && !q->has_group && q->having == NULL &&
+           !q->has_windows && !q->has_set_calls && !q->distinct && q->distinct_on_count == 0 &&
+           q->lock_count == 0 && q->cte_count == 0 && q->table_count < RELS_MAX / 2;
 }
 
 /* -1: it is null or unknown. */
@@ -30,15 +29,7 @@ static int64_t known_count(struct level *lv, struct expr *e)
     datum value;
     bool  is_null, varies;
 
-    return known_value(lv, e, &value, &is_null, &varies) && !is_null ? value.i : -1;
-}
-
-static bool is_deep_page(struct level *lv)
-{
-    int64_t offset = known_count(lv, lv->q->offset), limit = known_count(lv, lv->q->limit);
-
-    return offset > 0 && limit > 0 && limit <= PAGE_ROWS_MAX &&
-           KNOB_REACHED((size_t)offset, LATE_FETCH_OFFSET_MIN);
+    return e != NULL && known_value(lv, e, &value, &is_null, &varies) && !is_null ? value.i : -1;
 }
 
 /* Add the columns of the table's primary key. False: they may not identify a row by their plain
@@ -100,6 +91,43 @@ static bool saves_targets(const struct query *q, const struct exprs *keys)
     return saved >= SAVED_TARGETS_MIN;
 }
 
+static bool is_small_column(struct expr **place, void *level)
+{
+    const struct level             *lv = level;
+    const struct expr              *e = *place;
+    const struct column_statistics *c;
+
+    if (e->column.levels_up > 0 || lv->q->tables[e->column.table]->kind != TABLE_REF_RELATION)
+        return true;
+    c = column_statistics_of(
+        catalog_statistics(lv->p->c->catalog, lv->q->tables[e->column.table]->table->oid),
+        e->column.column, e->type);
+    return c == NULL ||
+           !KNOB_REACHED((size_t)(c->width * (1 - c->null_fraction)), LARGE_VALUE_SIZE_MIN);
+}
+
+/* A sort would fetch the large values of many rows that it then drops. */
+static bool sorts_large_values(struct level *lv)
+{
+    struct query *q = lv->q;
+
+    for (size_t i = 0; i < q->target_count; i++)
+        if (!is_sort_target(q, i) && !expr_walk_columns(&q->targets[i].expr, is_small_column, lv))
+            return !has_index_on(q, q->targets[q->sort[0].target].expr);
+    return false;
+}
+
+static bool drops_costly_rows(struct level *lv)
+{
+    int64_t offset = known_count(lv, lv->q->offset), limit;
+
+    if ((offset <= 0 || !KNOB_REACHED((size_t)offset, LATE_FETCH_OFFSET_MIN)) &&
+        !sorts_large_values(lv))
+        return false;
+    limit = known_count(lv, lv->q->limit);
+    return limit > 0 && limit <= PAGE_ROWS_MAX;
+}
+
 /* A scan in index order skips its entries without fetching their rows. */
 static bool scan_skips_rows(const struct query *q)
 {
@@ -152,7 +180,7 @@ void fetch_page_late(struct level *lv)
     struct exprs  keys = {0}, equalities = {0};
     int           page;
 
-    if (!is_plain_page(q) || lv->p->c->settings.no_rewrites || !is_deep_page(lv) ||
+    if (!is_plain_page(q) || lv->p->c->settings.no_rewrites || !drops_costly_rows(lv) ||
         !add_keys(lv, q->from, &keys) || !saves_targets(q, &keys) || scan_skips_rows(q) ||
         !query_is_repeatable(q))
         return;

@@ -118,6 +118,8 @@ static status refund_released(const struct schema_change *c, struct quota_charge
         for (size_t i = 0; q->change.size > 0 && i < t->index_count; i++)
             if (!keeps_index(x, t->indexes[i].key_id))
                 TRY_RETURN(refund_index(c, q, x, t->indexes[i].key_id));
+        if (q->change.size > 0 && t->index_count > 0 && !keeps_index(x, t->indexes[0].key_id))
+            TRY_RETURN(refund_index(c, q, x, KEY_ID_LARGE_VALUES));
     }
     return STATUS_OK;
 }

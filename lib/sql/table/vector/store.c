@@ -8,6 +8,7 @@
 #include "sql/table/table_prefetch.h"
 #include "sql/table/vector/cache.h"
 #include "sql/table/vector/hints.h"
+#include "txn/covered.h"
 #include "txn/written.h"
 
 _Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__,
@@ -95,13 +96,15 @@ uint64_t tree_new_id(const struct tree *t)
     return id;
 }
 
-status tree_get(const struct tree *t, struct arena *a, slice key, slice *value)
+static status get_version(const struct tree *t, struct arena *a, slice key, slice *value,
+                          hlc_ts *version)
 {
     struct txn_cursor *cursor;
     bool               found;
     status             st;
 
     *value = SLICE_EMPTY;
+    *version = VERSION_SEEN;
     if (!t->is_current)
         return txn_get(t->table->txn, key, a, value, &found);
     TRY_RETURN(txn_scan_open(
@@ -111,8 +114,14 @@ status tree_get(const struct tree *t, struct arena *a, slice key, slice *value)
     st = txn_cursor_next(cursor, &key, value);
     if (st_ok(st))
         st = arena_try_copy(a, *value, value);
+    *version = txn_cursor_version(cursor);
     txn_cursor_close(cursor);
     return st == STATUS_NO_DATA ? STATUS_OK : st;
+}
+
+status tree_get(const struct tree *t, struct arena *a, slice key, slice *value)
+{
+    return get_version(t, a, key, value, &(hlc_ts){0});
 }
 
 status tree_lock(const struct tree *t, struct arena *a, slice key, enum lock_strength strength,
@@ -349,15 +358,23 @@ status point_of_row(const struct tree *t, struct arena *a, slice row_key, float 
     struct table_row           row;
     struct entry               e;
     slice                      key, value;
+    hlc_ts                     version;
 
     *out = NULL;
     arena_reset(table->scratch);
     key = whole_row_key(table, table->scratch, row_key);
-    TRY_RETURN(tree_get(t, table->scratch, key, &value));
+    TRY_RETURN(get_version(t, table->scratch, key, &value, &version));
     if (value.size == 0)
         return STATUS_OK;
     table_row_init(table->layout, table->scratch, &row);
     TRY_RETURN(table_decode_entry(table->layout, primary, table->scratch, key, value, NULL, &row));
+    if (row.large != NULL) {
+        bool *inputs = ARENA_ARRAY(table->scratch, bool, table->layout->column_count + 1);
+
+        index_mark_inputs(table->layout, &table->layout->indexes[t->position], inputs);
+        row.large->version = version;
+        TRY_RETURN(table_fetch(table, table->scratch, inputs, &row));
+    }
     TRY_RETURN(entry_compute(table, t->position, &row, &e));
     *out = point_of_entry(t, &e, a);
     return STATUS_OK;

@@ -42,15 +42,18 @@ static ALWAYS_INLINE bool take_shortest_varint(slice *s, uint64_t *out)
 }
 
 /* `rest` follows the field `number` of `value`. */
-static ALWAYS_INLINE bool take_step(slice value, slice rest, unsigned number, unsigned step_max,
-                                    struct field_place *place)
+static ALWAYS_INLINE bool take_step(slice value, slice rest, unsigned number, unsigned head,
+                                    unsigned step_max, struct field_place *place)
 {
     uint64_t step;
 
     place->next = NO_FIELD;
     if (rest.size == 0)
         return true;
-    if (!take_shortest_varint(&rest, &step) || step == 0 || step > step_max)
+    if (!take_shortest_varint(&rest, &step) || step == 0 || step > head - number)
+        return false;
+    if (number + step <= COLUMN_TAIL_BASE &&
+        (step > step_max || number + step > head % COLUMN_TAIL_BASE))
         return false;
     place->at = (uint32_t)(value.size - rest.size);
     place->next = (uint32_t)(number + step);
@@ -71,7 +74,7 @@ static bool take_head(slice value, uint16_t *head, struct field_place *place)
     if (size > shortest + 1)
         return false;
     if (rest.size == 0 || rest.data[0] != 0)
-        return take_step(value, rest, 0, (unsigned)number, place);
+        return take_step(value, rest, 0, (unsigned)number, COLUMN_HEAD_MAX, place);
     *place = (struct field_place){.at = (uint32_t)(size + 1), .next = 0};
     return true;
 }
@@ -112,8 +115,7 @@ static ALWAYS_INLINE size_t take_column(const struct search *s, const struct fie
             slice rest = slice_make(value.data + place.at, value.size - place.at);
 
             if (!take_field(syntax, &rest, &field) ||
-                !take_step(value, rest, number, MIN(s->found->heads[row] / 2u - number, step_max),
-                           &place))
+                !take_step(value, rest, number, s->found->heads[row] / 2u, step_max, &place))
                 break;
             place.to = (uint32_t)(value.size - rest.size);
             place.from = (uint32_t)(place.to - field.size);
@@ -144,8 +146,14 @@ static bool try_field(struct search *s, size_t depth)
     return rows == s->count;
 }
 
-/* Depth first. A varint is tried first, because it takes the fewest bytes: a longer guess could
- * swallow the next fields and still end at a step. */
+/* A varint takes the fewest bytes: a longer guess could swallow the next fields and still end at a
+ * step. */
+static enum field_syntax first_guess(const struct found_field *f)
+{
+    return f->number > COLUMN_TAIL_BASE ? FIELD_SIXTEEN : FIELD_VARINT;
+}
+
+/* Depth first. */
 static bool search_fields(struct search *s, size_t steps_max)
 {
     struct found_field *fields = s->found->fields;
@@ -158,7 +166,7 @@ static bool search_fields(struct search *s, size_t steps_max)
     }
     size_t first = depth;
 
-    fields[first].syntax = FIELD_VARINT;
+    fields[first].syntax = first_guess(&fields[first]);
     while (fields[depth].number != NO_FIELD) {
         if (s->steps > steps_max)
             return false;
@@ -167,7 +175,8 @@ static bool search_fields(struct search *s, size_t steps_max)
                 return false;
             fields[--depth].syntax++;
         } else if (try_field(s, depth)) {
-            fields[++depth].syntax = FIELD_VARINT;
+            depth++;
+            fields[depth].syntax = first_guess(&fields[depth]);
         } else {
             fields[depth].syntax++;
         }
@@ -189,7 +198,7 @@ bool row_fields_find(struct row_fields *f, const slice *values, size_t count)
         if (!take_head(values[row], &f->heads[row], &f->starts[row]))
             return false;
         f->fields[0].number = (uint16_t)MIN((uint32_t)f->fields[0].number, f->starts[row].next);
-        head_max = MAX(head_max, f->heads[row] / 2u);
+        head_max = MAX(head_max, f->heads[row] / 2u % COLUMN_TAIL_BASE + 1);
     }
     steps_max = (PASSES_PER_FIELD * MIN(head_max, (size_t)ROW_GROUP_FIELDS_MAX) + 1) *
                 (count + FIELD_SYNTAXES);
@@ -197,5 +206,5 @@ bool row_fields_find(struct row_fields *f, const slice *values, size_t count)
         return true;
     s.step_max = COLUMN_HEAD_MAX;
     s.steps = 0;
-    return head_max > SHORT_STEP_MAX && search_fields(&s, steps_max);
+    return head_max > SHORT_STEP_MAX + 1 && search_fields(&s, steps_max);
 }

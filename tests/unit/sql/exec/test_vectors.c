@@ -326,7 +326,7 @@ static struct vector random_vector(struct scenario *t, uint32_t type, struct col
     case 1: {
         struct late_column *late = ARENA_NEW(t->a, struct late_column);
 
-        *late = (struct late_column){{load_late}, v, t->a};
+        *late = (struct late_column){{.load = load_late}, v, t->a};
         return (struct vector){.type = type, .form = VECTOR_LAZY, .loader = &late->loader};
     }
     case 2:
