@@ -24,6 +24,10 @@
 
 enum {
     RESERVE_VALUES = 32, /* as in PostgreSQL */
+    /* After so many reserves in a row were each used up within BUSY_US, the next ones double. */
+    BUSY_RESERVES = 8,
+    BUSY_US = 20 * 1000,
+    DOUBLINGS_MAX = 5,
     STORED_SIZE = 13,
     GIVE_BACK_FIBERS = 64,      /* their writes share syncs */
     GIVE_BACK_US = 1000 * 1000, /* reserves not returned by then are lost */
@@ -35,7 +39,7 @@ struct stored {
     hlc_ts                   ts; /* of the version; 0: nothing is stored */
 };
 
-/* Exists while it has values or users. */
+/* Exists while it has values, users or a streak. */
 struct reserve {
     uint64_t                 storage_id;
     struct buf               key;
@@ -45,6 +49,8 @@ struct reserve {
     struct sequence_position position;   /* the true one */
     struct sequence_desc     definition; /* by which the values were counted */
     struct stored            written;
+    uint64_t                 written_us;
+    unsigned                 streak;     /* of reserves that followed each other within BUSY_US */
     bool                     is_offered; /* workers may have taken some of the `count` values */
 };
 
@@ -67,7 +73,7 @@ static void reserve_free(struct reserve *r)
 
 static void reserve_drop_if_unused(struct catalog *c, const struct reserve *r)
 {
-    if (r->users == 0 && r->count == 0)
+    if (r->users == 0 && r->count == 0 && r->streak == 0)
         reserve_free(umap_remove(&c->sequences.reserves, r->storage_id));
 }
 
@@ -155,7 +161,7 @@ void sequence_state_forget(struct catalog *c, const struct object *before,
     if (r == NULL)
         return;
     reserve_withdraw(c, r);
-    r->count = 0;
+    r->count = r->streak = 0;
     reserve_drop_if_unused(c, r);
 }
 
@@ -191,7 +197,7 @@ static status load(struct serving *s, struct arena *a, int64_t first)
     if (v.found && !v.tombstone)
         TRY_RETURN(decode(v.value, &s->stored));
     if (s->stored.ts != r->written.ts)
-        r->count = 0;
+        r->count = r->streak = 0;
     return STATUS_OK;
 }
 
@@ -204,7 +210,7 @@ static status store(struct serving *s, struct sequence_position p, uint32_t sets
                                            encode(p, sets, value), &next.ts);
 
     if (st_ok(st) || status_code(st) == ST_OUTCOME_UNKNOWN)
-        s->r->count = 0;
+        s->r->count = s->r->streak = 0;
     if (st_ok(st))
         s->r->written = next;
     return st;
@@ -322,15 +328,19 @@ static status take_unreserved(struct serving *s, const struct sequence_desc *q, 
     struct sequence_position p, end;
     struct sequence_run      run;
     uint64_t                 count = 0;
+    unsigned streak = env_mono_us(s->c->env) - r->written_us < BUSY_US ? r->streak : 0;
 
     *from = p = true_position(s);
     if (!sequence_take_runs(q, &p, takes, &run))
         return STATUS_OK;
     end = p;
     if (!umap_has(&s->c->sequences.leaving, reserve_range(s->c, r)))
-        count = sequence_advance(q, &end, RESERVE_VALUES);
+        count = sequence_advance(
+            q, &end, RESERVE_VALUES << (MAX(streak, (unsigned)BUSY_RESERVES) - BUSY_RESERVES));
     TRY_RETURN(store(s, end, s->stored.sets));
     r->count = count;
+    r->streak = MIN(streak + 1, (unsigned)BUSY_RESERVES + DOUBLINGS_MAX);
+    r->written_us = env_mono_us(s->c->env);
     r->position = p;
     r->definition = *q;
     return STATUS_OK;
@@ -413,6 +423,7 @@ static status give_back(struct catalog *c, uint64_t storage_id)
     s.stored = s.r->written;
     if (s.r->count > 0)
         st = store(&s, s.r->position, s.stored.sets);
+    s.r->streak = 0;
     reserve_leave(c, s.r);
     return st;
 }
