@@ -30,6 +30,8 @@
     X(SCAN_FIRST_ROWS, 16, 2, 8)                                                                   \
     /* A scan borrows rows of this size instead of copying them. */                                \
     X(SCAN_WIDE_ROW_SIZE, 256, 4, 64)                                                              \
+    /* So many entries of a new index are written as sorted files. */                              \
+    X(FILL_LOAD_ENTRIES_MIN, 50000, 1, 64)                                                         \
     /* A value of this size is stored apart from its row. */                                       \
     X(LARGE_VALUE_SIZE_MIN, 4096, 1, 256)                                                          \
     /* A scan's batch ends when its rows refer to so many bytes of large values. */                \

@@ -4,6 +4,7 @@
 #include "range/keys.h"
 #include "sql/catalog/temporary.h"
 #include "sql/catalog/history/gc_window.h"
+#include "sql/knobs.h"
 #include "sql/table/table_prefetch.h"
 #include "sql/table/disclose.h"
 #include "sql/table/entry_batch.h"
@@ -13,6 +14,8 @@
 #include "sql/table/table_shards.h"
 #include "sql/table/vector/entries.h"
 #include "sql/table/vector/training.h"
+#include "txn/batch.h"
+#include "txn/bulk/load.h"
 
 enum { ROWS_PER_TURN = 64, CHUNK_SIZE_MAX = 64 << 20 };
 
@@ -235,12 +238,67 @@ static void expect_entries(struct table *t, const struct entry_batch *b, size_t 
     }
 }
 
+/* *out stays NULL unless the sorted batch can bypass the write buffer. Unique keys must not meet
+ * those of earlier batches. */
+static status open_load(const struct filling *f, size_t index, struct txn_load **out)
+{
+    const struct entry_batch *b = &f->batches[index];
+    struct txn               *txn = f->to->txn;
+    slice                     first, last, value;
+    bool                      is_claimed = true;
+
+    if (!KNOB_REACHED(b->count, FILL_LOAD_ENTRIES_MIN))
+        return STATUS_OK;
+    (void)entry_batch_get(b, 0, &first, &value);
+    (void)entry_batch_get(b, b->count - 1, &last, &value);
+    if (!txn_may_load_private(txn, first))
+        return STATUS_OK;
+    if (f->copy == NULL && f->to->layout->indexes[index].desc->unique)
+        TRY_RETURN(txn_claim_empty_span(txn, first, last, &is_claimed));
+    return is_claimed ? txn_load_open(txn, out) : STATUS_OK;
+}
+
+/* Of equal keys, the last one counts, unless they are duplicates. NO_DATA: *value is one. */
+static status load_batch(const struct filling *f, const struct entry_batch *b,
+                         struct txn_load *load, slice *value)
+{
+    slice key, next_key, next_value;
+
+    (void)entry_batch_get(b, 0, &key, value);
+    for (size_t i = 1; i <= b->count; i++) {
+        bool is_unique = i < b->count && entry_batch_get(b, i, &next_key, &next_value);
+
+        if (i == b->count || !slice_eq(key, next_key)) {
+            TRY_RETURN(txn_check_write(f->to->txn, key, *value));
+            TRY_RETURN(txn_load_add(load, key, *value));
+            is_unique = false;
+        }
+        if (i == b->count)
+            break;
+        key = next_key;
+        *value = next_value;
+        if (is_unique && f->copy == NULL)
+            return STATUS_NO_DATA;
+        if (i % ROWS_PER_TURN == 0)
+            TRY_RETURN(sql_maybe_yield(f->to->c));
+    }
+    return STATUS_OK;
+}
+
 static status write_batch(const struct filling *f, size_t index)
 {
     struct entry_batch *b = &f->batches[index];
     struct table       *t = f->to;
+    struct txn_load    *load = NULL;
 
     entry_batch_sort(b, t->c->env);
+    TRY_RETURN(open_load(f, index, &load));
+    if (load != NULL) {
+        slice  duplicate;
+        status st = txn_load_close(load, load_batch(f, b, load, &duplicate));
+
+        return st == STATUS_NO_DATA ? refuse_duplicate(t, index, duplicate) : st;
+    }
     for (size_t i = 0; i < b->count; i++) {
         struct txn_existing existing = {0};
         slice               key, value;

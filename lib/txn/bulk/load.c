@@ -28,6 +28,11 @@ bool txn_may_load(const struct txn *t)
            t->kv.global.count == 0 && t->pinned == NULL && bulk_writes_files(t->system->bulk);
 }
 
+bool txn_may_load_private(const struct txn *t, slice key)
+{
+    return txn_is_private(t, key) && txn_may_load(t);
+}
+
 /* ---- claiming a span ---- */
 
 static status has_own_writes(struct txn *t, struct kv_span span, bool *has_any)

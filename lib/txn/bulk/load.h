@@ -9,6 +9,9 @@
 /* Whether a load may pay off: the stores will ingest it. May cost a cross-thread call. */
 bool txn_may_load(const struct txn *t);
 
+/* The same, and the key is in a private span, where it needs no lock. */
+bool txn_may_load_private(const struct txn *t, slice key);
+
 /* Whether more than half of a memory limit of the transaction is in use. */
 bool txn_memory_is_short(const struct txn *t);
 
