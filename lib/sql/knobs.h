@@ -56,8 +56,8 @@
     X(REPLANNED_NODES_MAX, 20000, 16, 512)                                                         \
     /* Bytes of dictionary strings for one column of a scan. */                                    \
     X(DICTIONARY_SIZE_MAX, 64 << 10, 16, 1024)                                                     \
-    /* From this row on, a hash table shares equal strings. */                                     \
-    X(SHARED_VALUES_ROWS_MIN, 4096, 1, 32)                                                         \
+    /* A column of a hash table with more distinct strings has no dictionary. */                   \
+    X(STORE_CODES_MAX, 4096, 1, 64)                                                                \
     /* The unit in which the rows of a scrollable or held cursor spill. */                         \
     X(CURSOR_PAGE_SIZE, 128 << 10, 256, 8192)                                                      \
     /* The unit in which the rows of a window spill. */                                            \
@@ -78,8 +78,6 @@
     X(JOIN_LOOKUP_ROWS_MIN, 10000, 1, 64)                                                          \
     /* After so many runs, a hash join builds its table from the side that never changes. */       \
     X(JOIN_RUNS_BEFORE_SWAP, 4, 1, 2)                                                              \
-    /* A hash table with so few rows returns its columns as dictionary codes. */                   \
-    X(JOIN_DICTIONARY_ROWS_MAX, 256, 1, 8)                                                         \
     /* Fewer rows are sorted by comparisons. */                                                    \
     X(RADIX_SORT_ROWS_MIN, 48, 2, 8)                                                               \
     /* A cheaper pipeline ends before a second thread has started. */                              \

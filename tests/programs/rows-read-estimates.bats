@@ -185,6 +185,7 @@ CASES
     is_between "$(estimate "$with select from w x join w y using (k)")" 15000 21000
     is_between "$(estimate "$with, v as materialized (select kind from w) select distinct kind from v")" 2 2
     is_between "$(estimate "EXPLAIN select from (select * from big limit 1000) x where kind = 'rare'")" 45 55
+    is_between "$(estimate "EXPLAIN select from (table big union all table big) x join big y using (k)")" 30000 42000
     # The frequencies of hidden rows stay hidden.
     q 'create view barrier with (security_barrier) as select * from big limit 6000'
     [ "$(estimate "EXPLAIN select from barrier where kind = 'usual'")" = "$(estimate "EXPLAIN select from barrier where kind = 'rare'")" ]

@@ -85,6 +85,12 @@ static void same_answers(void **state)
         {"select k from t where k > 50 and g > (select avg(g) from small)", AS_ROWS},
         {"select sum(f), stddev(f) from t", AS_ROWS},
         {"select k from t union all select g from small", AS_ROWS},
+        {"select l, count(*), sum(k) from (select 'a' l, k, g from t union all select 'b', -k, g "
+         "from t where k > 9) u join small using (g) group by l",
+         PARTIALS},
+        {"select u.s, v.s from (select k, s from t union all select line, head from lines) u "
+         "left join t v on v.g = u.k and v.k < 9",
+         STEPS},
         {"select g, count(*) from parted group by g", AS_ROWS},
         {"select count(*) from t where random() >= 0", NULL},
         {"select max(m) from t", NULL},

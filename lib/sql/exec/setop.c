@@ -3,6 +3,7 @@
 
 #include "sql/eval/vector/loops.h"
 #include "sql/exec/aggregate/group_table.h"
+#include "sql/exec/append.h"
 #include "sql/exec/hash_parts.h"
 #include "sql/exec/limit.h"
 #include "sql/exec/op_vectors.h"
@@ -13,7 +14,7 @@
 struct append_op {
     struct op           op;
     struct op         **children;
-    size_t              at;
+    size_t              at, end;
     struct batch        cut;
     struct vector_batch cut_vectors;
     struct row_merge    merge;
@@ -23,6 +24,7 @@ static status append_open(struct op *op)
 {
     struct append_op *o = (struct append_op *)op;
 
+    o->end = op->node->child_count;
     o->children = ARENA_ARRAY(op->x->arena, struct op *, op->node->child_count);
     for (size_t i = 0; i < op->node->child_count; i++) {
         TRY_RETURN(op_new(op->x, op->node->children[i], &o->children[i]));
@@ -55,7 +57,7 @@ static status append_next(struct op *op, const struct vector_batch **vectors,
 {
     struct append_op *o = (struct append_op *)op;
 
-    for (; o->at < op->node->child_count; o->at++) {
+    for (; o->at < o->end; o->at++) {
         status st = op_next_either(o->children[o->at], vectors, datums);
 
         if (st == STATUS_NO_DATA)
@@ -94,6 +96,19 @@ void append_expect_limit(struct op *op, struct row_limit limit)
         limit.rows = row_merge_first_rows(limit.rows);
     for (size_t i = 0; i < op->node->child_count; i++)
         op_expect_limit(o->children[i], limit);
+}
+
+struct op *append_child(const struct op *op, size_t position)
+{
+    return ((const struct append_op *)op)->children[position];
+}
+
+void append_restrict(struct op *op, size_t position)
+{
+    struct append_op *o = (struct append_op *)op;
+
+    o->at = position;
+    o->end = position + 1;
 }
 
 static status union_all_open(struct op *op)
@@ -291,11 +306,13 @@ static status set_build(struct hashed_set_op *o,
     struct op *op = &o->base.op;
 
     arena_reset(op->arena);
-    o->table =
-        group_table_new(op->arena, (struct group_options){.keys = &o->shape,
-                                                          .state_size = sizeof(struct counts),
-                                                          .uses_arrays = execution_uses_vectors(
-                                                              op->x, op->x->eval.batch_rows)});
+    o->table = group_table_new(
+        op->arena,
+        (struct group_options){.keys = &o->shape,
+                               .state_size = sizeof(struct counts),
+                               .array_memory = execution_uses_vectors(op->x, op->x->eval.batch_rows)
+                                                   ? op->x->c->settings.work_mem
+                                                   : 0});
     o->at = 0;
     o->built = true;
     o->full = false;

@@ -48,10 +48,14 @@ enum vector_form {
 
 enum { VECTOR_SCALE_MAX = 38 };
 
+/* In the id of a column store's dictionary. That id is unique in the process, and the values live
+ * as long as the store. */
+#define DICTIONARY_SHARED (UINT64_C(1) << 63)
+
 /* Values that are not null. They need not be distinct, sorted or all in use. */
 struct dictionary {
     /* Dictionaries of one execution with the same id have the same values, so that results for the
-     * entries are kept from batch to batch. Take it from ++eval_context.batches. */
+     * entries are kept from batch to batch. All but shared ones take it from ++eval_context.batches. */
     uint64_t     id;
     size_t       count;
     const datum *values;

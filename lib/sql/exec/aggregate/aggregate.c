@@ -43,6 +43,23 @@ static int compare_within_group(const struct hypothetical_order *order, const da
     return c;
 }
 
+/* sum(CASE WHEN c THEN v END) is sum(v) FILTER (WHERE c), which need not merge two branches. */
+static const struct expr *with_case_as_filter(struct arena *a, const struct expr *e)
+{
+    const struct expr *arg = e->aggregate.arg_count == 1 ? e->aggregate.args[0] : NULL;
+    struct expr       *copy;
+
+    if (arg == NULL || arg->kind != EXPR_CASE || arg->case_when.count != 1 ||
+        arg->case_when.shares_operand || arg->case_when.otherwise->kind != EXPR_CONST ||
+        !arg->case_when.otherwise->constant.is_null || e->aggregate.filter != NULL ||
+        e->aggregate.order_count > 0 || aggregate_kernel_of(e->aggregate.fn, 1) == KERNEL_NONE)
+        return e;
+    copy = memcpy(ARENA_NEW(a, struct expr), e, sizeof *e);
+    copy->aggregate.filter = arg->case_when.conditions[0];
+    copy->aggregate.args = arg->case_when.results;
+    return copy;
+}
+
 static status open_call(struct agg_op *o, struct agg_call *g, const struct plan_aggregate *plan)
 {
     struct execution  *x = o->op.x;
@@ -53,6 +70,7 @@ static status open_call(struct agg_op *o, struct agg_call *g, const struct plan_
     g->plan = plan;
     if (plan->grouping != NULL)
         return STATUS_OK;
+    e = with_case_as_filter(x->arena, e);
     g->direct_count = aggregate_direct_count(e);
     g->arg_count = e->aggregate.arg_count;
     g->all_count = e->aggregate.arg_count + e->aggregate.sort_arg_count;
@@ -787,10 +805,11 @@ static status take_by_rows(struct agg_op *o, const struct vector_batch *b)
 static void make_tables(struct agg_op *o)
 {
     const struct plan_node *n = o->op.node;
+    size_t                  memory = o->op.x->c->settings.work_mem;
     struct group_options    options = {.keys = &o->key_shape,
                                        .carried = o->carried,
                                        .state_size = o->state_size,
-                                       .uses_arrays = o->is_typed && o->set_count == 0};
+                                       .array_memory = o->is_typed && o->set_count == 0 ? memory : 0};
 
     if (n->aggregate.strategy == AGG_PLAIN)
         o->current = arena_zalloc(o->op.arena, 1, MAX(1, o->state_size));
@@ -800,8 +819,8 @@ static void make_tables(struct agg_op *o)
         struct agg_call *g = &o->calls[i];
 
         if (g->seen_shape.count > 0)
-            g->seen = group_table_new(
-                o->op.arena, (struct group_options){.keys = &g->seen_shape, .uses_arrays = true});
+            g->seen = group_table_new(o->op.arena, (struct group_options){.keys = &g->seen_shape,
+                                                                          .array_memory = memory});
     }
 }
 

@@ -30,9 +30,11 @@ enum {
     SLOTS_CACHED = 16384,  /* with more, records are prefetched */
     PAGE_SIZE_MAX = 2048,  /* unless one record is larger */
     GROUPS_MAX = 1 << 30,
-    SHORT_SIZE_MAX = 64, /* longer strings are hashed and compared by library functions */
-    ARRAY_SIZE_MAX = 16384,
-    ARRAY_SIZE_PER_ROW = 32, /* array entries that may be cleared per batch row */
+    SHORT_SIZE_MAX = 64,        /* longer strings are hashed and compared by library functions */
+    ARRAY_SIZE_SMALL = 1 << 14, /* allowed with any memory */
+    ARRAY_SIZE_MAX = 1 << 18,
+    ARRAY_MEMORY_PER_ENTRY = 16,
+    ARRAY_SIZE_PER_ROW = 32, /* array entries that may be cleared per input row */
 };
 
 enum key_kind { KEY_WORD, KEY_BYTES, KEY_PADDED, KEY_NUMERIC, KEY_OTHER, KEY_CARRIED };
@@ -40,7 +42,7 @@ enum key_kind { KEY_WORD, KEY_BYTES, KEY_PADDED, KEY_NUMERIC, KEY_OTHER, KEY_CAR
 /* The values of a key that the array covers. The last of them is the null. */
 struct key_domain {
     enum vector_form form;
-    uint64_t         id; /* the dictionary's, or the scale */
+    uint64_t         id; /* the dictionary's or the constant's, or the scale */
     int64_t          low;
     size_t           count;
 };
@@ -51,6 +53,9 @@ struct key {
     bool               is_slice;
     size_t             offset, null_offset;
     struct key_domain  domain, next_domain;
+    char               constant[SHORT_SIZE_MAX]; /* the last constant string */
+    size_t             constant_size;
+    uint64_t           constant_id;
 };
 
 struct slot {
@@ -69,9 +74,10 @@ struct group_table {
     size_t        page_count, page_capacity;
     size_t        count;
     struct slot  *slots;
-    size_t        slot_count; /* a power of two */
-    struct arena *slot_arena; /* NULL: the owner arena */
-    bool          uses_arrays;
+    size_t        slot_count;     /* a power of two */
+    struct arena *slot_arena;     /* NULL: the owner arena */
+    size_t        array_size_max; /* 0: no array is used */
+    size_t        rows_since_clear;
     uint32_t     *array; /* group + 1; 0: not known */
     size_t        array_capacity;
 };
@@ -106,7 +112,10 @@ struct group_table *group_table_new(struct arena *owner, struct group_options op
     t->key_count = options.keys->count;
     t->keys = ARENA_ARRAY(owner, struct key, t->key_count);
     t->has_words_only = true;
-    t->uses_arrays = options.uses_arrays;
+    if (options.array_memory > 0)
+        t->array_size_max =
+            MIN(MAX(options.array_memory / ARRAY_MEMORY_PER_ENTRY, (size_t)ARRAY_SIZE_SMALL),
+                (size_t)ARRAY_SIZE_MAX);
     for (size_t i = 0; i < t->key_count; i++) {
         struct key *k = &t->keys[i];
 
@@ -467,6 +476,21 @@ static const uint64_t *find_by_hash(struct group_table *t, struct vector *keys,
 
 /* ---- the array ---- */
 
+/* Such as the label of an operand of UNION ALL. */
+static bool find_constant_domain(struct key *k, slice value)
+{
+    if (value.size > sizeof k->constant)
+        return false;
+    if (!slice_eq(value, slice_make(k->constant, k->constant_size))) {
+        if (value.size > 0)
+            memcpy(k->constant, value.data, value.size);
+        k->constant_size = value.size;
+        k->constant_id++;
+    }
+    k->next_domain = (struct key_domain){VECTOR_CONSTANT, k->constant_id, 0, 2};
+    return true;
+}
+
 /* With `widens`, integers keep the values of the old domain, so that it soon covers the column. */
 static bool find_domain(struct key *k, struct vector *v, struct live_rows live, struct arena *a,
                         bool widens)
@@ -479,14 +503,18 @@ static bool find_domain(struct key *k, struct vector *v, struct live_rows live, 
             (struct key_domain){VECTOR_CODES, v->dictionary->id, 0, v->dictionary->count + 1};
         return true;
     }
+    if (v->form == VECTOR_CONSTANT && k->is_slice)
+        return find_constant_domain(k, v->constant.s);
     if (v->form != VECTOR_INTS && (k->kind != KEY_WORD || !vector_to_ints(v, live, a)))
         return false;
     vector_find_bounds(v, live);
     low = v->low;
     high = v->high;
     if (widens && old->form == VECTOR_INTS && old->id == v->scale) {
-        low = MIN(low, old->low);
-        high = MAX(high, old->low + (int128_t)old->count - 2);
+        int128_t slack = old->count / 64, old_high = old->low + (int128_t)old->count - 2;
+
+        low = low < old->low ? MAX(low - slack, INT64_MIN) : old->low;
+        high = high > old_high ? high + slack : old_high;
     }
     if (high - low >= ARRAY_SIZE_MAX)
         return false;
@@ -507,16 +535,17 @@ static bool prepare_array(struct group_table *t, struct vector *keys, struct liv
         if (k->kind == KEY_CARRIED)
             continue;
         if (!find_domain(k, &keys[i], live, a, widens) ||
-            k->next_domain.count > ARRAY_SIZE_MAX / size)
+            k->next_domain.count > t->array_size_max / size)
             return false;
         size *= k->next_domain.count;
         is_same &= k->domain.form == k->next_domain.form && k->domain.id == k->next_domain.id &&
                    k->domain.low == k->next_domain.low && k->domain.count == k->next_domain.count;
     }
-    if (is_same || size > ARRAY_SIZE_PER_ROW * live.count)
+    if (is_same || size > ARRAY_SIZE_PER_ROW * t->rows_since_clear)
         return is_same;
+    t->rows_since_clear = 0;
     if (size > t->array_capacity) {
-        t->array_capacity = MIN(2 * size, (size_t)ARRAY_SIZE_MAX);
+        t->array_capacity = MIN(2 * size, t->array_size_max);
         t->array = arena_alloc(t->owner, t->array_capacity * sizeof *t->array);
     }
     memset(t->array, 0, size * sizeof *t->array);
@@ -549,6 +578,8 @@ static uint32_t *places_in_array(const struct group_table *t, const struct vecto
             const uint32_t *codes = keys[i].codes;
 
             PLACE_KEY(codes[row]);
+        } else if (keys[i].form == VECTOR_CONSTANT) {
+            PLACE_KEY(0);
         } else {
             const int64_t *ints = keys[i].ints, low = t->keys[i].domain.low;
 
@@ -592,7 +623,8 @@ status group_table_add(struct group_table *t, struct vector *keys, struct live_r
     if (t->count >= GROUPS_MAX)
         return status_new(ST_LIMIT_EXCEEDED, "hash table has %zu groups, maximum is %d", t->count,
                           GROUPS_MAX);
-    if (t->uses_arrays && KNOB_REACHED(live.count, GROUP_ARRAY_ROWS_MIN) &&
+    t->rows_since_clear += live.count;
+    if (t->array_size_max > 0 && KNOB_REACHED(live.count, GROUP_ARRAY_ROWS_MIN) &&
         (prepare_array(t, keys, live, a, true) || prepare_array(t, keys, live, a, false)))
         add_by_array(t, keys, live, a, groups);
     else

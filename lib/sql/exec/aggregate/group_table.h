@@ -15,7 +15,9 @@ struct group_options {
     const struct row_shape *keys;       /* borrowed */
     const bool             *carried;    /* by key: it is stored but not compared; or NULL */
     size_t                  state_size; /* a multiple of 8; a multiple of 16 is 16-byte aligned */
-    bool uses_arrays; /* keys with few possible values are looked up in an array */
+    /* Keys with few possible values are looked up in an array, which takes a part of this memory.
+     * 0: they are not. */
+    size_t                  array_memory;
 };
 
 struct group_table;

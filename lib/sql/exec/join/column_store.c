@@ -1,5 +1,6 @@
 #include "sql/exec/join/column_store.h"
 
+#include <stdatomic.h>
 #include <string.h>
 
 #include "base/hmap.h"
@@ -9,9 +10,8 @@
 
 enum {
     FIRST_ROWS = 16, /* the first page grows from here */
-    SHARED_SIZE_MAX = 64,
-    RECENT_COUNT = 1024,
-    MISSES_MAX = 1024, /* beyond it, values are no longer shared */
+    CODED_SIZE_MAX = 256,
+    FIRST_CODES = 16,
 };
 
 static enum stored_form form_of(uint32_t type)
@@ -20,9 +20,10 @@ static enum stored_form form_of(uint32_t type)
 
     if (base == OID_BOOL || base == OID_INT2 || base == OID_INT4 || base == OID_DATE)
         return STORED_INT32;
-    return vector_form_of(type) == VECTOR_INTS     ? STORED_INT64
-           : vector_form_of(type) == VECTOR_FLOATS ? STORED_FLOATS
-                                                   : STORED_DATUMS;
+    if (vector_form_of(type) != VECTOR_DATUMS)
+        return vector_form_of(type) == VECTOR_INTS ? STORED_INT64 : STORED_FLOATS;
+    return base == OID_TEXT || base == OID_VARCHAR || base == OID_BPCHAR ? STORED_CODES
+                                                                         : STORED_DATUMS;
 }
 
 void column_store_init(struct column_store *s, struct arena *a, const uint32_t *types, size_t count)
@@ -45,6 +46,8 @@ void column_store_init(struct column_store *s, struct arena *a, const uint32_t *
 
 static size_t width_of(const struct stored_column *c)
 {
+    if (c->form == STORED_CODES)
+        return sizeof(uint16_t);
     return c->form == STORED_INT32 ? sizeof(int32_t) : c->form == STORED_DATUMS ? sizeof(datum) : 8;
 }
 
@@ -93,21 +96,99 @@ static void add_nulls(const struct column_store *s, struct stored_column *c)
         c->nulls[i] = ARENA_ARRAY(s->arena, bool, MIN(s->capacity, (size_t)STORE_PAGE_ROWS));
 }
 
-static void numerics_to_datums(const struct column_store *s, struct stored_column *c)
+/* From numerics or codes. */
+static void convert_to_datums(const struct column_store *s, struct stored_column *c)
 {
+    bool is_coded = c->form == STORED_CODES;
+
     for (size_t page = 0; page < page_count(s); page++) {
-        const int64_t *ints = c->pages[page];
-        size_t         before = MIN(s->rows, page * STORE_PAGE_ROWS);
-        size_t         count = MIN(s->rows - before, (size_t)STORE_PAGE_ROWS);
-        char          *space = arena_alloc(s->arena, count * NUMERIC_SMALL_SIZE);
+        const int64_t  *ints = c->pages[page];
+        const uint16_t *codes = c->pages[page];
+        size_t          before = MIN(s->rows, page * STORE_PAGE_ROWS);
+        size_t          count = MIN(s->rows - before, (size_t)STORE_PAGE_ROWS);
+        char           *space = is_coded ? NULL : arena_alloc(s->arena, count * NUMERIC_SMALL_SIZE);
         datum *datums = ARENA_ARRAY(s->arena, datum, MIN(s->capacity, (size_t)STORE_PAGE_ROWS));
 
         for (size_t i = 0; i < count; i++)
-            datums[i].s = numeric_put_small(space + i * NUMERIC_SMALL_SIZE, ints[i], c->scale);
+            if (!is_coded)
+                datums[i].s = numeric_put_small(space + i * NUMERIC_SMALL_SIZE, ints[i], c->scale);
+            else if (c->dictionary.count > 0)
+                datums[i] = c->dictionary.values[codes[i]];
         c->pages[page] = datums;
         mem_account_step(arena_account(s->arena), page * STORE_PAGE_ROWS + STORE_PAGE_ROWS - 1);
     }
     c->form = STORED_DATUMS;
+}
+
+/* ---- dictionaries ---- */
+
+static uint16_t *slot_of(const struct store_dictionary *d, slice value)
+{
+    size_t mask = 4 * d->capacity - 1, at = hash_bytes(value.data, value.size, 0) & mask;
+
+    while (d->slots[at] != 0 && !slice_eq(d->values[d->slots[at] - 1].s, value))
+        at = (at + 1) & mask;
+    return &d->slots[at];
+}
+
+static void grow_dictionary(struct arena *a, struct store_dictionary *d)
+{
+    d->capacity = MAX(4 * d->capacity, (size_t)FIRST_CODES);
+    d->values =
+        arena_realloc(a, d->values, d->count * sizeof *d->values, d->capacity * sizeof *d->values);
+    d->slots = ARENA_ARRAY(a, uint16_t, 4 * d->capacity);
+    for (size_t i = 0; i < d->count; i++)
+        *slot_of(d, d->values[i].s) = (uint16_t)(i + 1);
+}
+
+/* The code + 1 of the value in row `at`. 0: the column has too many or too long values. */
+static uint16_t intern(struct arena *a, struct store_dictionary *d, slice value, size_t at)
+{
+    uint16_t *slot;
+
+    if (value.size > CODED_SIZE_MAX)
+        return 0;
+    if (d->capacity == 0)
+        grow_dictionary(a, d);
+    if (*(slot = slot_of(d, value)) != 0)
+        return *slot;
+    if (KNOB_REACHED(d->count, STORE_CODES_MAX) ||
+        (d->count == KNOB(STORE_CODES_MAX) / 16 && d->count * 16 > at * 15))
+        return 0;
+    if (d->count == d->capacity) {
+        grow_dictionary(a, d);
+        slot = slot_of(d, value);
+    }
+    d->values[d->count++].s = arena_copy(a, value);
+    d->id = 0;
+    return *slot = (uint16_t)d->count;
+}
+
+/* False: the column must become datums. */
+static bool append_codes(struct arena *a, struct stored_column *c, size_t at,
+                         const struct vector *v, struct live_rows live, struct arena *scratch)
+{
+    static _Atomic uint64_t last_id = DICTIONARY_SHARED;
+    uint16_t *known = v->form == VECTOR_CODES && v->dictionary->count <= 4 * live.count
+                          ? ARENA_ARRAY(scratch, uint16_t, v->dictionary->count)
+                          : NULL;
+
+    FOR_LIVE(live, row, {
+        uint16_t code = vector_is_null(v, row) ? 1 : known != NULL ? known[v->codes[row]] : 0;
+
+        if (code == 0) {
+            code = intern(a, &c->dictionary, vector_value(v, row, scratch).s, at);
+            if (code == 0)
+                return false;
+            if (known != NULL)
+                known[v->codes[row]] = code;
+        }
+        STORED(uint16_t, c->pages, at) = (uint16_t)(code - 1);
+        at++;
+    });
+    if (c->dictionary.id == 0)
+        c->dictionary.id = atomic_fetch_add_explicit(&last_id, 1, memory_order_relaxed);
+    return true;
 }
 
 /* ---- appending ---- */
@@ -140,33 +221,14 @@ static void append_ints(struct stored_column *c, size_t at, const struct vector 
     c->scale = v->scale;
 }
 
-/* Rows with equal values share one copy. That saves memory, and cache misses in random reads. */
-static slice keep_value(struct arena *a, struct stored_column *c, slice value)
-{
-    slice *recent;
-
-    if (c->recent == NULL || c->misses > MISSES_MAX || value.size > SHARED_SIZE_MAX)
-        return arena_copy(a, value);
-    recent = &c->recent[hash_bytes(value.data, value.size, 0) % RECENT_COUNT];
-    if (recent->data != NULL && slice_eq(*recent, value)) {
-        c->misses -= c->misses > 0;
-    } else {
-        c->misses++;
-        *recent = arena_copy(a, value);
-    }
-    return *recent;
-}
-
 static void append_datums(struct arena *a, struct stored_column *c, size_t at,
                           const struct vector *v, struct live_rows live)
 {
-    if (c->is_slice && c->recent == NULL && KNOB_REACHED(at, SHARED_VALUES_ROWS_MIN))
-        c->recent = ARENA_ARRAY(a, slice, RECENT_COUNT);
     FOR_LIVE(live, row, {
         datum value = {0};
 
         if (!vector_is_null(v, row))
-            value = c->is_slice ? (datum){.s = keep_value(a, c, v->datums[row].s)} : v->datums[row];
+            value = c->is_slice ? (datum){.s = arena_copy(a, v->datums[row].s)} : v->datums[row];
         STORED(datum, c->pages, at) = value;
         at++;
     });
@@ -180,8 +242,10 @@ static void append_column(const struct column_store *s, struct stored_column *c,
     if ((c->form == STORED_INT32 || c->form == STORED_INT64) &&
         (!vector_to_ints(v, live, scratch) || (c->low <= c->high && v->scale != c->scale))) {
         ASSERT(type_base_oid(c->type) == OID_NUMERIC);
-        numerics_to_datums(s, c);
+        convert_to_datums(s, c);
     }
+    if (c->form == STORED_CODES && !append_codes(s->arena, c, at, v, live, scratch))
+        convert_to_datums(s, c);
     if (c->form == STORED_DATUMS) {
         vector_to_datums(v, live, scratch);
         append_datums(s->arena, c, at, v, live);
@@ -189,7 +253,7 @@ static void append_column(const struct column_store *s, struct stored_column *c,
         (void)vector_to_floats(v, live, scratch);
         for (size_t i = 0; i < live.count; i++)
             STORED(double, c->pages, at + i) = v->floats[live_row(live, i)];
-    } else {
+    } else if (c->form != STORED_CODES) {
         append_ints(c, at, v, live);
     }
     for (size_t i = 0; v->nulls != NULL && i < live.count; i++) {
@@ -239,6 +303,14 @@ static const bool *gather_nulls(const struct stored_column *c, const uint32_t *p
     return nulls;
 }
 
+static const struct dictionary *dictionary_of(const struct stored_column *c, struct arena *a)
+{
+    struct dictionary *d = ARENA_NEW(a, struct dictionary);
+
+    *d = (struct dictionary){c->dictionary.id, c->dictionary.count, c->dictionary.values};
+    return d;
+}
+
 struct vector column_store_gather(const struct column_store *s, size_t column,
                                   const uint32_t *positions, struct live_rows live, bool may_lack,
                                   struct arena *a)
@@ -246,7 +318,7 @@ struct vector column_store_gather(const struct column_store *s, size_t column,
     const struct stored_column *c = &s->columns[column];
     struct vector               v = {.type = c->type, .form = VECTOR_INTS};
 
-    if (s->rows == 0)
+    if (s->rows == 0 || (c->form == STORED_CODES && c->dictionary.count == 0))
         return vector_of_constant(c->type, (datum){0}, true, live.size, a);
     if (may_lack || c->nulls != NULL)
         v.nulls = gather_nulls(c, positions, live, a);
@@ -260,6 +332,11 @@ struct vector column_store_gather(const struct column_store *s, size_t column,
     case STORED_FLOATS:
         v.form = VECTOR_FLOATS;
         GATHER(double, double, floats);
+        return v;
+    case STORED_CODES:
+        v.form = VECTOR_CODES;
+        v.dictionary = dictionary_of(c, a);
+        GATHER(uint16_t, uint32_t, codes);
         return v;
     case STORED_DATUMS:
         v.form = VECTOR_DATUMS;

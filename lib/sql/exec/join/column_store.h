@@ -12,18 +12,25 @@
 
 enum { STORE_PAGE_ROWS = 1024, STORE_ROWS_MAX = 1 << 30 };
 
-enum stored_form { STORED_INT32, STORED_INT64, STORED_FLOATS, STORED_DATUMS };
+enum stored_form { STORED_INT32, STORED_INT64, STORED_FLOATS, STORED_CODES, STORED_DATUMS };
+
+struct store_dictionary {
+    uint64_t  id; /* 0: values were added since it was assigned */
+    datum    *values;
+    size_t    count, capacity;
+    uint16_t *slots; /* code + 1, by hash; four times the capacity */
+};
 
 struct stored_column {
-    uint32_t         type;
-    enum stored_form form; /* numerics are integers while they fit one scale */
-    uint8_t          scale;
-    bool             is_slice;
-    int64_t          low, high; /* range of the non-null integers; low > high: empty */
-    void           **pages;
-    bool           **nulls;  /* also paged; NULL: no row is null */
-    slice           *recent; /* cache of values to share, by hash; NULL: few rows */
-    size_t           misses; /* misses of `recent`, minus its hits */
+    uint32_t                type;
+    /* Numerics are integers while they fit one scale, and strings are codes while few differ. */
+    enum stored_form        form;
+    uint8_t                 scale;
+    bool                    is_slice;
+    int64_t                 low, high; /* range of the non-null integers; low > high: empty */
+    void                  **pages;
+    bool                  **nulls; /* also paged; NULL: no row is null */
+    struct store_dictionary dictionary;
 };
 
 struct column_store {

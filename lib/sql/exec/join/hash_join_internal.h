@@ -56,7 +56,6 @@ struct probe {
     size_t           mark_count;
     uint32_t        *links; /* like join_table.next, but skipping marked rows */
     size_t           rest_at;
-    uint64_t         dictionary_id; /* for a small table's first column; 0: unassigned */
     /* The output rows, by position. */
     const uint32_t  *matches;
     const uint16_t  *origins;

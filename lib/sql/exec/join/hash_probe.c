@@ -11,7 +11,6 @@
 
 #include "sql/eval/vector/loops.h"
 #include "sql/exec/join/hash_join_internal.h"
-#include "sql/knobs.h"
 
 enum {
     FIRST_PAIRS = 16, /* tested first if one match decides the row */
@@ -43,41 +42,13 @@ static bool table_ends_in_failure(const struct hash_op *o)
 
 /* ---- columns ---- */
 
-static struct vector codes_of(struct hash_op *o, size_t column, struct live_rows live)
-{
-    const struct column_store *s = &o->table->rows;
-    struct dictionary         *d = ARENA_NEW(o->op.rows, struct dictionary);
-    bool                      *nulls = NULL;
-
-    if (o->p.dictionary_id == 0) {
-        o->p.dictionary_id = o->op.x->eval.batches + 1;
-        o->op.x->eval.batches += s->column_count;
-    }
-    *d = (struct dictionary){o->p.dictionary_id + column, s->rows, s->columns[column].pages[0]};
-    if (o->p.may_lack) {
-        nulls = ARENA_ARRAY(o->op.rows, bool, live.size);
-        FOR_LIVE(live, row, nulls[row] = o->p.matches[row] == NO_ROW);
-    }
-    return (struct vector){.type = s->columns[column].type,
-                           .form = VECTOR_CODES,
-                           .nulls = nulls,
-                           .codes = o->p.matches,
-                           .dictionary = d};
-}
-
 static status load_built(struct vector_loader *loader, struct live_rows live, struct vector *out)
 {
-    struct late_column         *late = CONTAINER_OF(loader, struct late_column, loader);
-    struct hash_op             *o = late->o;
-    const struct column_store  *s = &o->table->rows;
-    size_t                      column = late->position - o->build->offset;
-    const struct stored_column *c = &s->columns[column];
+    struct late_column *late = CONTAINER_OF(loader, struct late_column, loader);
+    struct hash_op     *o = late->o;
 
-    if (c->form == STORED_DATUMS && c->nulls == NULL && s->rows > 0 &&
-        !KNOB_EXCEEDED(s->rows, JOIN_DICTIONARY_ROWS_MAX))
-        *out = codes_of(o, column, live);
-    else
-        *out = column_store_gather(s, column, o->p.matches, live, o->p.may_lack, o->op.rows);
+    *out = column_store_gather(&o->table->rows, late->position - o->build->offset, o->p.matches,
+                               live, o->p.may_lack, o->op.rows);
     return STATUS_OK;
 }
 

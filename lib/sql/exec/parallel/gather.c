@@ -219,7 +219,8 @@ void gathers_reclaim(struct pool_member *m, const struct mem_account *full, size
 
 static bool is_step(const struct gather *g, const struct op *op)
 {
-    while (op != g->o.origins[0] && op == op->parent->left)
+    while (op != g->o.origins[0] &&
+           (op == op->parent->left || op->parent->node->kind == PLAN_APPEND))
         op = op->parent;
     return op == g->o.origins[0];
 }

@@ -1,5 +1,6 @@
 #include "sql/exec/parallel/instance.h"
 
+#include "sql/exec/append.h"
 #include "sql/exec/distributed/distribute.h"
 #include "sql/exec/join/hash_join.h"
 #include "sql/exec/join/join_filter.h"
@@ -25,11 +26,18 @@ static void count_tasks(const struct pipeline_instance *h)
 
 static status start_morsel(const struct pipeline_instance *h, uint32_t morsel)
 {
-    struct op *scan = op_of(h, (size_t)h->job->pipeline.scan_id);
+    const struct pipeline *p = &h->job->pipeline;
+    struct op             *scan = op_of(h, (size_t)p->scan_id);
 
-    scan->full_passes = 0; /* morsels differ, so the scan must not be cached */
+    scan->full_passes = 0; /* morsels differ, so no scan may be cached */
+    for (size_t i = 0; i < p->branch_count; i++)
+        op_of(h, (size_t)p->branch_ids[i])->full_passes = 0;
     count_tasks(h);
     TRY_RETURN(op_rewind(h->last));
+    if (p->branch_count > 0) {
+        append_restrict(scan, h->job->branches[morsel]);
+        scan = op_of(h, (size_t)p->branch_ids[h->job->branches[morsel]]);
+    }
     scan_restrict(scan, h->job->morsels[morsel]);
     return h->job->has_remote_rows ? distribute_morsel(scan, h->job->morsels[morsel]) : STATUS_OK;
 }

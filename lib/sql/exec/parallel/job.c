@@ -1,3 +1,4 @@
+#include "sql/eval/vector/loops.h"
 #include "sql/exec/parallel/job.h"
 
 #include <string.h>
@@ -143,7 +144,17 @@ static void keep_slices(struct arena *a, datum *values, size_t count)
     }
 }
 
-/* A dictionary belongs to its execution, so codes are decoded to values. */
+/* The dictionary is that of a hash table, which outlives the results. */
+static void keep_codes(struct arena *a, struct vector *v, struct live_rows live)
+{
+    uint32_t *kept = arena_alloc(a, live.count * sizeof *kept), *next = kept;
+
+    FOR_LIVE(live, row, *next++ = v->codes[row]);
+    v->codes = kept;
+    v->dictionary = memcpy(ARENA_NEW(a, struct dictionary), v->dictionary, sizeof *v->dictionary);
+}
+
+/* Other dictionaries belong to their execution, so their codes are decoded. */
 static const datum *keep_datums(struct arena *a, const struct vector *v, struct live_rows live)
 {
     datum *kept = arena_alloc(a, live.count * sizeof *kept);
@@ -170,6 +181,8 @@ static struct vector keep_vector(struct arena *a, const struct vector *v, struct
         kept.ints = keep_words(a, v->ints, live);
     else if (v->form == VECTOR_FLOATS)
         kept.floats = keep_words(a, v->floats, live);
+    else if (v->form == VECTOR_CODES && (v->dictionary->id & DICTIONARY_SHARED) != 0)
+        keep_codes(a, &kept, live);
     else
         kept = (struct vector){.type = v->type,
                                .form = VECTOR_DATUMS,

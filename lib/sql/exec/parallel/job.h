@@ -22,7 +22,8 @@
 struct parallel_job {
     struct arena       *arena; /* holds the job; on the owner's heap, not charged */
     struct pipeline     pipeline;
-    struct kv_span     *morsels; /* in the order of the scan */
+    struct kv_span     *morsels;  /* in the order of the scan */
+    uint8_t            *branches; /* by morsel */
     uint32_t            morsel_count;
     struct sql_settings settings;  /* without the time zone, which belongs to one thread */
     const char         *time_zone; /* NULL: none is set */

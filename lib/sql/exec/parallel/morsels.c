@@ -48,7 +48,8 @@ size_t parts_that_groups_share(const struct op *aggregate, const struct op *scan
     const struct plan_scan *s = &scan->node->scan;
     size_t                  count = 0;
 
-    if (aggregate->node->aggregate.set_count > 0 || s->index->desc->shard_count > 0)
+    if (aggregate->node->aggregate.set_count > 0 || scan->node->kind != PLAN_SCAN ||
+        s->index->desc->shard_count > 0)
         return 0;
     for (size_t i = 0; i < s->index->part_count; i++) {
         if (groups_by(aggregate, s->index->parts[i].column, scan))

@@ -1,6 +1,7 @@
 /* Finds the operators that form a pipeline, and decides whether parallelism pays off. */
 #include "sql/exec/parallel/parallel.h"
 
+#include "sql/exec/append.h"
 #include "sql/exec/join/hash_join.h"
 #include "sql/exec/op_vectors.h"
 #include "sql/exec/parallel/gather.h"
@@ -59,6 +60,34 @@ static bool is_streaming_join(const struct plan_node *n)
            (n->right->kind != PLAN_MATERIALIZE || n->right->left->total <= REPEATED_COST_MAX);
 }
 
+static bool is_plain_scan(const struct plan_node *n)
+{
+    return n->kind == PLAN_SCAN && n->child_count == 0 && !n->scan.unique_point && !n->scan.reverse;
+}
+
+/* What an operand of a UNION ALL reads from. */
+static struct op *source_of_branch(const struct op *append, size_t position)
+{
+    struct op *op = append_child(append, position);
+
+    while (op->node->kind == PLAN_SUBQUERY_SCAN)
+        op = op->left;
+    return op;
+}
+
+/* If a join has switched its method, its left input has already started. */
+static bool has_fresh_scans(const struct op *append)
+{
+    const struct plan_node *n = append->node;
+
+    for (size_t i = 0; i < n->child_count; i++)
+        if (!is_plain_scan(source_of_branch(append, i)->node) ||
+            !source_of_branch(append, i)->may_distribute)
+            return false;
+    return n->append.key_count == 0 && n->child_count > 0 &&
+           n->child_count <= PIPELINE_BRANCHES_MAX;
+}
+
 /* NULL: an operator on the way down cannot be a step. Adds the cost of building hash tables to
  * *built_cost. */
 static struct op *find_scan(struct op *op, double *built_cost)
@@ -67,7 +96,9 @@ static struct op *find_scan(struct op *op, double *built_cost)
         const struct plan_node *n = op->node;
 
         if (n->kind == PLAN_SCAN)
-            return n->child_count == 0 && !n->scan.unique_point && !n->scan.reverse ? op : NULL;
+            return is_plain_scan(n) && (count == 0 || op->may_distribute) ? op : NULL;
+        if (n->kind == PLAN_APPEND)
+            return has_fresh_scans(op) ? op : NULL;
         if (n->kind == PLAN_HASH_JOIN || n->kind == PLAN_NESTED_LOOP
                 ? !is_streaming_join(n)
                 : n->kind != PLAN_SUBQUERY_SCAN && n->kind != PLAN_AGGREGATE)
@@ -142,10 +173,7 @@ static bool find_pipeline(struct parallel *p)
     double built_cost = 0;
 
     p->source.scan = find_scan(p->op, &built_cost);
-    /* If a join has switched its method, its left input has already started. */
-    if (p->source.scan == NULL || (p->source.scan != p->op && !p->source.scan->may_distribute))
-        return false;
-    if (!find_top(p) || !keep_groups_whole(p, p->source.last))
+    if (p->source.scan == NULL || !find_top(p) || !keep_groups_whole(p, p->source.last))
         return false;
     p->cost = MAX(p->source.last->node->total - built_cost, p->source.scan->node->total);
     return p->is_forced || KNOB_HIT(PARALLEL_COST_MIN, p->cost >= (double)KNOB(PARALLEL_COST_MIN));
@@ -190,17 +218,43 @@ static bool has_small_partials(const struct parallel *p)
 }
 
 /* The cost overstates the work if wide rows are read from row groups. */
-static status cut_morsels(const struct parallel *p, double count_min, struct morsels *out)
+static status cut_morsels(const struct parallel *p, struct op *scan, double count_min,
+                          struct morsels *out)
 {
     double count_max =
         has_small_partials(p) ? MORSELS_PER_THREAD_MAX * (p->helpers_max + 1.0) : MORSELS_MAX;
-    double                wanted = MAX(MIN(p->cost / MORSEL_COST, count_max), count_min);
-    struct morsel_request r = {.scan = p->source.scan,
-                               .count = p->is_forced ? FORCED_MORSELS
-                                                     : (size_t)MIN(wanted, (double)MORSELS_MAX),
-                               .key_parts = p->key_parts};
+    double wanted = MAX(MIN(p->cost / MORSEL_COST, count_max), count_min);
+    double share =
+        scan == p->source.scan ? 1 : scan->node->total / MAX(p->source.scan->node->total, 1);
+    struct morsel_request r = {
+        .scan = scan,
+        .count = p->is_forced ? FORCED_MORSELS
+                              : (size_t)(MIN(wanted, (double)MORSELS_MAX) * MIN(share, 1)),
+        .key_parts = p->key_parts};
 
     return morsels_cut(&r, p->job->arena, out);
+}
+
+/* If some rows are on other nodes, each branch decides for itself. */
+static status cut_branches(struct parallel *p, double count_min, bool *is_possible)
+{
+    struct parallel_job *j = p->job;
+    size_t               capacity = 0, branch_capacity = 0;
+
+    for (size_t i = 0; i < j->pipeline.branch_count && *is_possible; i++) {
+        struct morsels m;
+
+        TRY_RETURN(cut_morsels(p, source_of_branch(p->source.scan, i), count_min, &m));
+        *is_possible = m.count > 0 && m.are_led_here;
+        for (size_t k = 0; k < m.count; k++) {
+            ARENA_GROW(j->arena, j->morsels, j->morsel_count, capacity);
+            ARENA_GROW(j->arena, j->branches, j->morsel_count, branch_capacity);
+            j->morsels[j->morsel_count] = m.spans[k];
+            j->branches[j->morsel_count++] = (uint8_t)i;
+        }
+    }
+    j->is_taken = arena_zalloc(j->arena, j->morsel_count, sizeof *j->is_taken);
+    return STATUS_OK;
 }
 
 /* Small morsels balance the threads, but each remote one costs a round trip. */
@@ -211,9 +265,11 @@ static status cut_scan(struct parallel *p, bool *is_possible)
     double               remote_count = MAX(p->cost / REMOTE_MORSEL_COST_MIN, 2);
     struct morsels       m;
 
-    TRY_RETURN(cut_morsels(p, count_min, &m));
+    if (j->pipeline.branch_count > 0)
+        return cut_branches(p, count_min, is_possible);
+    TRY_RETURN(cut_morsels(p, p->source.scan, count_min, &m));
     if (!m.are_led_here && remote_count < count_min)
-        TRY_RETURN(cut_morsels(p, remote_count, &m));
+        TRY_RETURN(cut_morsels(p, p->source.scan, remote_count, &m));
     j->morsels = m.spans;
     j->morsel_count = (uint32_t)m.count;
     j->is_taken = arena_zalloc(j->arena, m.count, sizeof *j->is_taken);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "range/keys.h"
+#include "sql/exec/append.h"
 #include "sql/exec/join/join_filter.h"
 #include "sql/exec/parallel/run_maker.h"
 #include "sql/exec/distributed/row_source.h"
@@ -474,7 +475,7 @@ static struct plan_node *copy_flat(struct copier *k, const struct plan_node *fro
 {
     struct plan_node *n = COPY_ARRAY(k, from, 1);
 
-    need(k, n->child_count == 0);
+    need(k, n->child_count == 0 || n->kind == PLAN_APPEND);
     for (size_t i = 0; i < n->raw_count; i++)
         need(k, type_is_plain(n->raw_types[i]));
     n->id = id;
@@ -486,6 +487,18 @@ static struct plan_node *copy_flat(struct copier *k, const struct plan_node *fro
     n->order = NULL;
     n->want_count = n->order_count = 0;
     return n;
+}
+
+static void copy_branches(struct copier *k, const struct op *op, struct plan_node *n, bool is_step)
+{
+    need(k, is_step);
+    n->append.keys = NULL;
+    n->children = ARENA_ARRAY(k->a, struct plan_node *, n->child_count);
+    for (size_t i = 0; i < n->child_count && !k->is_refused; i++) {
+        n->children[i] = copy_tree(k, append_child(op, i), true);
+        k->out->branch_ids[k->out->branch_count++] = k->out->scan_id;
+    }
+    k->out->scan_id = n->id;
 }
 
 static void copy_body(struct copier *k, struct op *op, struct plan_node *n, bool is_step)
@@ -500,6 +513,9 @@ static void copy_body(struct copier *k, struct op *op, struct plan_node *n, bool
         break;
     case PLAN_AGGREGATE:
         copy_aggregate(k, n);
+        break;
+    case PLAN_APPEND:
+        copy_branches(k, op, n, is_step);
         break;
     case PLAN_SUBQUERY_SCAN:
         n->subquery.alias = NULL;

@@ -3,7 +3,7 @@
  *
  * A *pipeline* is a scan and the streaming *steps* above it, which process one left row at a time:
  * joins, subquery scans, and aggregates whose groups never cross a morsel boundary. It may end in a
- * *top* (enum pipeline_top).
+ * *top* (enum pipeline_top). In place of the scan it may have a UNION ALL of scans, its *branches*.
  *
  * The copy is immutable. It has no pointers into the plan, the catalog or the session, so it may
  * outlive them. Expressions that need no row are replaced by constants. */
@@ -14,7 +14,7 @@
 #include "sql/exec/op.h"
 #include "txn/local_leaf.h"
 
-enum { PIPELINE_NODES_MAX = 48 };
+enum { PIPELINE_NODES_MAX = 48, PIPELINE_BRANCHES_MAX = 16 };
 
 /* The output columns of PIPELINE_ENTRIES, as in struct table_entry. The first output of its scan is
  * the row's key. */
@@ -39,6 +39,8 @@ struct pipeline {
     const struct plan_node   *last;
     size_t                    node_count; /* with such an id */
     int                       scan_id;
+    int                       branch_ids[PIPELINE_BRANCHES_MAX]; /* of their scans */
+    size_t                    branch_count;                      /* 0: it has one scan */
     enum pipeline_top         top;
     size_t                    kept;                       /* PIPELINE_FIRST: N */
     const struct plan_node   *sort;                       /* PIPELINE_RUNS: keys and types */

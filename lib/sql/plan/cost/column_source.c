@@ -47,29 +47,61 @@ static const struct query *query_of(const struct table_ref *ref, struct nesting 
 }
 
 static struct column_source trace(struct catalog_view *v, struct nesting at, const struct expr *e,
-                                  int depth)
-{
-    const struct table_ref *ref = at.q->tables[e->column.table];
-    const struct query     *q;
-    const struct expr      *inner;
-    struct column_source    s = {0};
+                                  int depth);
+static struct column_source trace_target(struct catalog_view *v, struct nesting around,
+                                         const struct query *q, const struct expr *e, int depth);
 
-    if (ref->visible != NULL || ref->barrier_count > 0 || ref->is_barrier || ref->has_secrets ||
-        depth == DEPTH_MAX)
+/* The largest operand stands for all. */
+static struct column_source trace_union(struct catalog_view *v, struct nesting at,
+                                        const struct set_op *op, const struct expr *e, int depth)
+{
+    struct column_source left, right;
+
+    if (op->kind != SET_OP_UNION || !op->all || depth >= DEPTH_MAX)
+        return (struct column_source){0};
+    left = op->left_op != NULL ? trace_union(v, at, op->left_op, e, depth + 1)
+                               : trace_target(v, at, op->left_query, e, depth + 1);
+    right = op->right_op != NULL ? trace_union(v, at, op->right_op, e, depth + 1)
+                                 : trace_target(v, at, op->right_query, e, depth + 1);
+    if (left.stats == NULL || right.stats == NULL)
+        return (struct column_source){0};
+    left.is_grouped = right.is_grouped = true; /* its frequencies are not those of the union */
+    return left.rows >= right.rows ? left : right;
+}
+
+/* `e` is a column of `q`. */
+static struct column_source trace_target(struct catalog_view *v, struct nesting around,
+                                         const struct query *q, const struct expr *e, int depth)
+{
+    const struct expr   *inner;
+    struct column_source s = {0};
+
+    if (q == NULL || q->kind != QUERY_SELECT || (size_t)e->column.column > q->target_count)
         return s;
-    if (ref->kind == TABLE_REF_RELATION)
-        return source_in_table(v, ref->table->oid, e->column.column, e->type);
-    q = query_of(ref, &at);
-    if (q == NULL || q->kind != QUERY_SELECT || q->set_op != NULL ||
-        (size_t)e->column.column > q->target_count)
-        return s;
+    if (q->set_op != NULL)
+        return trace_union(v, (struct nesting){q, &around, NULL}, q->set_op, e, depth);
     inner = q->targets[e->column.column - 1].expr;
     if (inner->kind != EXPR_COLUMN || inner->column.levels_up != 0 || inner->column.column <= 0 ||
         inner->type != e->type)
         return s;
-    s = trace(v, (struct nesting){q, &at, NULL}, inner, depth + 1);
+    s = trace(v, (struct nesting){q, &around, NULL}, inner, depth + 1);
     s.is_grouped |= q->has_group || q->distinct || q->distinct_on_count > 0;
     return s;
+}
+
+static struct column_source trace(struct catalog_view *v, struct nesting at, const struct expr *e,
+                                  int depth)
+{
+    const struct table_ref *ref = at.q->tables[e->column.table];
+    const struct query     *q;
+
+    if (ref->visible != NULL || ref->barrier_count > 0 || ref->is_barrier || ref->has_secrets ||
+        depth >= DEPTH_MAX)
+        return (struct column_source){0};
+    if (ref->kind == TABLE_REF_RELATION)
+        return source_in_table(v, ref->table->oid, e->column.column, e->type);
+    q = query_of(ref, &at);
+    return trace_target(v, at, q, e, depth);
 }
 
 struct column_source source_of_column(const struct level *lv, struct expr *e)

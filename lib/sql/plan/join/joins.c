@@ -514,12 +514,28 @@ static bool may_swap(const struct join_args *j)
     return j->kind != JOIN_FULL;
 }
 
-/* A WITH query may be endless, so the plan must not read it completely. */
+/* Whether the WITH query may be endless, or its extra rows could be noticed. */
+static bool must_stay_lazy(const struct level *lv, const struct table_ref *ref)
+{
+    const struct query *q;
+
+    for (int up = 0; up < ref->cte_levels_up; up++)
+        lv = lv->parent;
+    for (q = lv->q->ctes[ref->cte].query; lv != NULL; lv = lv->parent)
+        if (lv->q->with_recursive)
+            return true;
+    return q->with_recursive || !query_is_repeatable(q);
+}
+
+/* The build side is read completely. */
 static bool may_build_left(const struct level *lv, const struct join_args *j)
 {
-    for (uint64_t rest = j->left->rels; rest != 0; rest &= rest - 1)
-        if (lv->rels[__builtin_ctzll(rest)].ref->kind == TABLE_REF_CTE)
+    for (uint64_t rest = j->left->rels; rest != 0; rest &= rest - 1) {
+        const struct table_ref *ref = lv->rels[__builtin_ctzll(rest)].ref;
+
+        if (ref->kind == TABLE_REF_CTE && must_stay_lazy(lv, ref))
             return false;
+    }
     return j->kind != JOIN_INNER && j->left->rows < j->right->rows &&
            in_bulk(lv, path_cheapest(j->right)->total / 2) > 0 &&
            !lv->p->c->settings.no_right_joins && may_swap(j);
