@@ -34,12 +34,12 @@ void copy_reader_feed(struct copy_reader *r, slice chunk)
 
 /* ---- searching, eight bytes at a time ---- */
 
-/* The lowest set bit is in the first byte of `word` that equals `c`. */
+/* The top bit of each byte of `word` that equals `c`. */
 static ALWAYS_INLINE uint64_t matches(uint64_t word, char c)
 {
     const uint64_t ones = UINT64_MAX / 255, x = word ^ ones * (uint8_t)c;
 
-    return (x - ones) & ~x & ones << 7;
+    return ~(((x & ones * 127) + ones * 127) | x) & ones << 7;
 }
 
 /* The first position from `at` on that has one of the bytes, or the size of `s`. */
@@ -299,8 +299,8 @@ static char unescape(slice s, size_t *at)
     }
 }
 
-static status add_text_field(const struct copy_options *o, struct field_list *l, slice raw,
-                             bool has_escapes)
+static ALWAYS_INLINE status add_text_field(const struct copy_options *o, struct field_list *l,
+                                           slice raw, bool has_escapes)
 {
     char  *out;
     size_t n = 0;
@@ -330,21 +330,42 @@ static status add_text_field(const struct copy_options *o, struct field_list *l,
     return string_check(slice_make(out, n)); /* escapes can make any byte */
 }
 
+/* Bytes beyond the end are zero, which no delimiter is. */
+static inline uint64_t word_at(slice s, size_t at)
+{
+    char last[8] = {0};
+
+    return get_u64le(at + 8 <= s.size ? s.data + at : memcpy(last, s.data + at, s.size - at));
+}
+
 static status split_text(const struct copy_options *o, struct field_list *l, slice line)
 {
-    const char special[] = {o->delimiter, '\\'};
+    size_t start = 0, escaped = SIZE_MAX;
+    bool   has_escapes = false;
 
-    for (size_t start = 0, end; start <= line.size && l->count < COPY_FIELDS_MAX; start = end + 1) {
-        bool has_escapes = false;
+    for (size_t at = 0; at < line.size; at += 8) {
+        uint64_t word = word_at(line, at);
 
-        end = find_any(line, start, special, sizeof special);
-        while (end < line.size && line.data[end] == '\\') {
-            has_escapes = true;
-            end = find_any(line, MIN(end + 2, line.size), special, sizeof special);
+        for (uint64_t found = matches(word, o->delimiter) | matches(word, '\\'); found != 0;
+             found &= found - 1) {
+            size_t end = at + (size_t)__builtin_ctzll(found) / 8;
+
+            if (end == escaped)
+                continue;
+            if (line.data[end] == '\\') {
+                has_escapes = true;
+                escaped = end + 1;
+                continue;
+            }
+            TRY_RETURN(
+                add_text_field(o, l, slice_make(line.data + start, end - start), has_escapes));
+            if (l->count == COPY_FIELDS_MAX)
+                return STATUS_OK;
+            start = end + 1;
+            has_escapes = false;
         }
-        TRY_RETURN(add_text_field(o, l, slice_make(line.data + start, end - start), has_escapes));
     }
-    return STATUS_OK;
+    return add_text_field(o, l, slice_from(line, start), has_escapes);
 }
 
 /* Read one CSV field from *at, which stops at the delimiter or the line's end. `out` must be as
@@ -392,7 +413,7 @@ static status take_csv_field(const struct copy_options *o, struct field_list *l,
 status copy_split(const struct copy_options *o, struct arena *a, slice line,
                   struct copy_field **fields, size_t *count)
 {
-    enum { FIELDS_USUAL = 32 };
+    enum { FIELDS_USUAL = 128 };
     struct field_list l = {.arena = a,
                            .fields = arena_alloc(a, FIELDS_USUAL * sizeof *l.fields),
                            .capacity = FIELDS_USUAL,

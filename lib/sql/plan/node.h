@@ -206,7 +206,8 @@ struct plan_node {
     uint64_t         rels;
     size_t           order_count; /* rows come in this order */
     struct path_key *order;
-    double           lookups; /* of a scan: what its seeks and fetches cost, in point reads */
+    double           row_cost; /* the part of a scan's `total` for reading entries one by one */
+    double           lookups;  /* of a scan: what its seeks and fetches cost, in point reads */
 
     union {
         struct plan_scan    scan;

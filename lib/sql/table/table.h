@@ -126,6 +126,7 @@ struct table_layout {
     size_t                   index_count;
     struct index_layout     *indexes;
     struct region_partitions region_partitions; /* sorted; see table_regions.h */
+    uint8_t                 *field_forms;       /* by column: enum field_form of table_internal.h */
     uint16_t                *large_columns;     /* number - 1 of those that may be stored apart */
     size_t                   large_column_count;
     bool                     has_expressions; /* any expression part, predicate or exclusion */

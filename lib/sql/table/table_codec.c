@@ -162,13 +162,35 @@ static size_t count_without_missing(const struct table_layout *l, const struct t
     return count;
 }
 
+static enum field_form form_of_column(const struct table_layout *l, size_t column)
+{
+    const struct type *t = l->types[column];
+
+    if (t == NULL || l->desc->columns[column].dropped || is_dividing(l, column))
+        return FORM_ABSENT;
+    if (l->index_count > 0 && part_of_column(l->indexes, column) != NULL)
+        return FORM_IN_KEY;
+    if (t->datum_kind == DATUM_INT)
+        return FORM_INT;
+    return t->datum_kind == DATUM_SLICE && !type_is_tid(t) ? FORM_SIZED : FORM_OTHER;
+}
+
+void layout_field_forms(struct arena *a, struct table_layout *l)
+{
+    l->field_forms = ARENA_ARRAY(a, uint8_t, l->column_count);
+    for (size_t i = 0; i < l->column_count; i++)
+        l->field_forms[i] = (uint8_t)form_of_column(l, i);
+}
+
 /* Returns the number of the last column that it has written. `apart` may be NULL. */
 static ALWAYS_INLINE size_t put_fields(const struct table_layout *l, const struct table_row *row,
                                        size_t count, const struct large_column *apart,
                                        struct buf *out)
 {
-    const struct index_layout *primary = &l->indexes[0];
-    size_t                     last = 0;
+    const uint8_t *forms = l->field_forms;
+    const datum   *values = row->values;
+    const bool    *nulls = row->nulls;
+    size_t         last = 0;
 
     if (row->writer != 0) {
         char *field = buf_reserve(out, WRITER_FIELD_SIZE);
@@ -178,13 +200,23 @@ static ALWAYS_INLINE size_t put_fields(const struct table_layout *l, const struc
         buf_advance(out, WRITER_FIELD_SIZE);
     }
     for (size_t i = 0; i < count; i++) {
-        if (row->nulls[i] || l->types[i] == NULL || l->desc->columns[i].dropped ||
-            is_dividing(l, i) || (apart != NULL && apart[i].state != LARGE_NONE))
+        if (nulls[i] || (apart != NULL && apart[i].state != LARGE_NONE))
             continue;
-        const struct layout_part *part = part_of_column(primary, i);
+        if (LIKELY(forms[i] <= FORM_SIZED)) {
+            size_t size = forms[i] == FORM_SIZED ? values[i].s.size : 0;
+            char  *start = buf_reserve(out, 2 * VARINT_SIZE_MAX + size), *at = start;
 
-        if (part == NULL || part_is_inexact(part, row->values[i]))
-            put_column(l, i, row->values[i], &last, out);
+            at += put_varint(at, i + 1 - last);
+            at += put_varint(at, forms[i] == FORM_SIZED ? size : zigzag(values[i].i));
+            if (size > 0)
+                memcpy(at, values[i].s.data, size);
+            buf_advance(out, (size_t)(at - start) + size);
+            last = i + 1;
+        } else if (forms[i] == FORM_OTHER ||
+                   (forms[i] == FORM_IN_KEY &&
+                    part_is_inexact(part_of_column(l->indexes, i), values[i]))) {
+            put_column(l, i, values[i], &last, out);
+        }
     }
     return last;
 }

@@ -146,6 +146,12 @@ slice key_in_region(const struct index_layout *ix, slice key, slice label, struc
 /* table_exclusion.c */
 bool operator_is_equality(uint32_t oid);
 
+/* How a row stores a column's value. The first two have a faster path. */
+enum field_form { FORM_INT, FORM_SIZED, FORM_OTHER, FORM_IN_KEY, FORM_ABSENT };
+
+/* table_codec.c. The layout has its indexes. */
+void layout_field_forms(struct arena *a, struct table_layout *l);
+
 /* ---- large values ---- */
 
 struct large_column {

@@ -189,6 +189,7 @@ status table_layout_new(struct sql_context *c, struct arena *a, const struct tab
         TRY_RETURN(layout_index(c, a, l, i));
     for (size_t i = 0; i < desc->index_count; i++)
         layout_covers(a, l, &l->indexes[i]);
+    layout_field_forms(a, l);
     *out = l;
     return STATUS_OK;
 }

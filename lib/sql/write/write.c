@@ -250,6 +250,8 @@ static status check_not_null(struct write_target *t, struct arena *scratch,
 {
     const struct table_desc *d = t->plan->layout->desc;
 
+    if (memchr(row->nulls, true, d->column_count) == NULL)
+        return STATUS_OK;
     for (size_t i = 0; i < d->column_count; i++) {
         status st;
 

@@ -455,12 +455,46 @@ static struct live_rows find_identical(const struct group_table *t, const struct
     return rest;
 }
 
+/* *previous is the row before, or the first row itself. */
+static inline bool begins_run(const int64_t *ints, size_t row, size_t *previous)
+{
+    bool begins = (row == *previous) | (ints[row] != ints[*previous]);
+
+    *previous = row;
+    return begins;
+}
+
+/* For a single integer key without nulls. Adjacent rows often have the same value. */
+static void find_words(struct group_table *t, const struct vector *key, const uint64_t *hashes,
+                       struct live_rows live, struct arena *a, bool may_add, uint32_t *groups)
+{
+    const int64_t   *ints = key->ints;
+    size_t           previous = live_row(live, 0);
+    uint32_t         group = GROUP_NONE;
+    struct live_rows firsts;
+
+    SELECT_LIVE(firsts, live, a, row, begins_run(ints, row, &previous));
+    if (t->slot_count > SLOTS_CACHED)
+        fetch_ahead(t, hashes, firsts);
+    FOR_LIVE(firsts, row,
+             groups[row] = find_row(t, key, row, (uint32_t)hashes[row], a, may_add, true));
+    if (firsts.count == live.count)
+        return;
+    previous = live_row(live, 0);
+    FOR_LIVE(live, row,
+             groups[row] = group = begins_run(ints, row, &previous) ? groups[row] : group);
+}
+
 static const uint64_t *find_by_hash(struct group_table *t, struct vector *keys,
                                     struct live_rows live, struct arena *a, bool may_add,
                                     uint32_t *groups)
 {
     const uint64_t *hashes = hash_keys(t, keys, live, a);
 
+    if (t->has_words_only && t->key_count == 1 && keys->nulls == NULL && live.count > 0) {
+        find_words(t, keys, hashes, live, a, may_add, groups);
+        return hashes;
+    }
     if (!t->has_words_only && !t->has_other_keys)
         live = find_identical(t, keys, hashes, live, a, groups);
     else if (t->slot_count > SLOTS_CACHED)

@@ -173,8 +173,13 @@ static status modify_open(struct op *op)
         o->has_writing_cte |= x->plan->subplans[i]->node->kind == PLAN_MODIFY &&
                               x->plan->subplans[i]->node != op->node;
     o->assignments = ARENA_ARRAY(x->arena, struct eval *, m->assignment_count);
-    for (size_t i = 0; i < m->assignment_count; i++)
-        TRY_RETURN(eval_compile(&x->eval, m->assignments[i].value, &o->assignments[i]));
+    o->assigned_slots = ARENA_ARRAY(x->arena, int, m->assignment_count);
+    for (size_t i = 0; i < m->assignment_count; i++) {
+        const struct expr *e = m->assignments[i].value;
+
+        o->assigned_slots[i] = e->kind == EXPR_SLOT ? e->slot.position : -1;
+        TRY_RETURN(eval_compile(&x->eval, e, &o->assignments[i]));
+    }
     TRY_RETURN(compile_all(op, m->returning, m->returning_count, &o->returning));
     if (m->recheck != NULL)
         TRY_RETURN(eval_compile(&x->eval, m->recheck, &o->recheck));

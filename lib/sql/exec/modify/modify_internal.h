@@ -33,6 +33,7 @@ struct modify_op {
     struct write_target       *target;          /* its target; `old` and `row` are its rows */
     struct table_row           converted;       /* a member's row in the named table's layout */
     size_t                     columns, inputs; /* of the named table; of the input */
+    int                       *assigned_slots;  /* by assignment: the slot that it copies, or -1 */
     struct eval              **assignments, **returning, **conflict_sets, **checks;
     struct eval               *recheck, *conflict_where;
     datum                     *wide; /* columns + MAX(inputs, columns + 1) */

@@ -140,10 +140,16 @@ status modify_assign(struct modify_op *o, size_t first, size_t count)
 
     for (size_t i = first; i < first + count; i++) {
         size_t at = position_of(o, o->plan->assignments[i].column);
-        bool   takes_values =
-            o->rows_to_assign > 1 && expr_takes_value(o->plan->assignments[i].value);
+        int    slot = o->assigned_slots[i];
+        bool   takes_values;
         status st;
 
+        if (slot >= 0) {
+            o->row.values[at] = wide.values[slot];
+            o->row.nulls[at] = wide.nulls[slot];
+            continue;
+        }
+        takes_values = o->rows_to_assign > 1 && expr_takes_value(o->plan->assignments[i].value);
         if (takes_values)
             values_will_be_taken(o->op.x, o->rows_to_assign);
         st = eval_one(o->assignments[i], &wide, o->op.rows, &o->row.values[at], &o->row.nulls[at]);

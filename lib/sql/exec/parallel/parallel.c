@@ -217,13 +217,23 @@ static bool has_small_partials(const struct parallel *p)
     return p->source.top == PIPELINE_PARTIALS && p->source.top_op->node->rows <= SMALL_RESULT_ROWS;
 }
 
-/* The cost overstates the work if wide rows are read from row groups. */
+/* The planner assumes that wide rows are read whole, but row groups spare the unused columns. */
+static double cost_with_row_groups(const struct parallel *p)
+{
+    const struct plan_node *n = p->source.scan->node;
+
+    if (n->kind != PLAN_SCAN || n->scan.column_count >= n->scan.layout->column_count)
+        return p->cost;
+    return p->cost -
+           n->row_cost * (1 - (double)n->scan.column_count / (double)n->scan.layout->column_count);
+}
+
 static status cut_morsels(const struct parallel *p, struct op *scan, double count_min,
                           struct morsels *out)
 {
     double count_max =
         has_small_partials(p) ? MORSELS_PER_THREAD_MAX * (p->helpers_max + 1.0) : MORSELS_MAX;
-    double wanted = MAX(MIN(p->cost / MORSEL_COST, count_max), count_min);
+    double wanted = MAX(MIN(cost_with_row_groups(p) / MORSEL_COST, count_max), count_min);
     double share =
         scan == p->source.scan ? 1 : scan->node->total / MAX(p->source.scan->node->total, 1);
     struct morsel_request r = {

@@ -95,8 +95,8 @@ void charge_scan(const struct level *lv, struct plan_node *scan, double seeks, d
     scan->lookups = scan->scan.unique_point ? seeks + fetches
                                             : seeks * SEEK_LOOKUPS + fetches +
                                                   MIN(entries, FIRST_ENTRIES) * ENTRY_LOOKUPS;
-    scan->total +=
-        in_bulk(lv, scan->lookups) * BULK_LOOKUP + entries_surcharge(lv, &scan->scan, entries);
+    scan->row_cost = entries_surcharge(lv, &scan->scan, entries);
+    scan->total += in_bulk(lv, scan->lookups) * BULK_LOOKUP + scan->row_cost;
     if (level_locks_rows(lv) && reads_whole_table(scan))
         scan->total += CONFLICT_ROWS * COST_ROW;
 }
