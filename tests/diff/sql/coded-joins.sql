@@ -19,3 +19,5 @@ select sum(case when d > 0 then 1 / (k - 39000) end) from (table b union all tab
 select k, many from (table a union all table b) u join dim on id = d order by v desc, k, many limit 5;
 with w as materialized (select d from a) select count(*) from w x where d < 9 and d in (select d + 1 from w) and d not in (select id from dim where id > 6);
 with recursive r (n) as (select 1 union all select n + 1 from r), w as materialized (table r) select n from w where n in (select k from a) limit 3;
+with e as (with recursive r (n) as (select 1 union all select n + 1 from r) table r), w as materialized (table e)
+    select count(*) from (select from w left join a on k = n limit 30000) l;

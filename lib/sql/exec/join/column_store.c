@@ -141,7 +141,8 @@ static void grow_dictionary(struct arena *a, struct store_dictionary *d)
         *slot_of(d, d->values[i].s) = (uint16_t)(i + 1);
 }
 
-/* The code + 1 of the value in row `at`. 0: the column has too many or too long values. */
+/* The code + 1 of the value in row `at`. 0: the column has too many or too long values, or nearly
+ * all of its first ones differ. */
 static uint16_t intern(struct arena *a, struct store_dictionary *d, slice value, size_t at)
 {
     uint16_t *slot;

@@ -1,7 +1,8 @@
-#include "sql/eval/vector/loops.h"
 #include "sql/exec/parallel/job.h"
 
 #include <string.h>
+
+#include "sql/eval/vector/loops.h"
 
 /* ---- lifecycle ---- */
 

@@ -4,6 +4,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "sql/bind/walk.h"
 #include "sql/plan/join/adaptive.h"
 #include "sql/plan/cost/bulk.h"
 #include "sql/plan/ordering.h"
@@ -514,31 +515,40 @@ static bool may_swap(const struct join_args *j)
     return j->kind != JOIN_FULL;
 }
 
-/* Whether the WITH query may be endless, or its extra rows could be noticed. */
+static enum walk_step stop_at_recursion(struct query *q, UNUSED int depth, UNUSED void *ctx)
+{
+    for (size_t i = 0; i < q->cte_count; i++)
+        if (q->ctes[i].recursive != NULL)
+            return WALK_STOP;
+    return WALK_INTO;
+}
+
+/* Whether the WITH query may be endless, or has side effects. It may read any other. */
 static bool must_stay_lazy(const struct level *lv, const struct table_ref *ref)
 {
-    const struct query *q;
-
     for (int up = 0; up < ref->cte_levels_up; up++)
         lv = lv->parent;
-    for (q = lv->q->ctes[ref->cte].query; lv != NULL; lv = lv->parent)
-        if (lv->q->with_recursive)
-            return true;
-    return q->with_recursive || !query_is_repeatable(q);
+    if (!query_is_repeatable(lv->q->ctes[ref->cte].query))
+        return true;
+    while (lv->parent != NULL)
+        lv = lv->parent;
+    return !walk_query(lv->q, 0, &(struct walker){.query = stop_at_recursion});
 }
 
 /* The build side is read completely. */
 static bool may_build_left(const struct level *lv, const struct join_args *j)
 {
+    if (j->kind == JOIN_INNER || j->left->rows >= j->right->rows ||
+        in_bulk(lv, path_cheapest(j->right)->total / 2) == 0 || lv->p->c->settings.no_right_joins ||
+        !may_swap(j))
+        return false;
     for (uint64_t rest = j->left->rels; rest != 0; rest &= rest - 1) {
         const struct table_ref *ref = lv->rels[__builtin_ctzll(rest)].ref;
 
         if (ref->kind == TABLE_REF_CTE && must_stay_lazy(lv, ref))
             return false;
     }
-    return j->kind != JOIN_INNER && j->left->rows < j->right->rows &&
-           in_bulk(lv, path_cheapest(j->right)->total / 2) > 0 &&
-           !lv->p->c->settings.no_right_joins && may_swap(j);
+    return true;
 }
 
 /* The cost that a hash join's runtime filters save. Filters built from the left rows also save some
