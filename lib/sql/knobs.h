@@ -34,6 +34,8 @@
     X(FILL_LOAD_ENTRIES_MIN, 50000, 1, 64)                                                         \
     /* A value of this size is stored apart from its row. */                                       \
     X(LARGE_VALUE_SIZE_MIN, 4096, 1, 256)                                                          \
+    /* A write frees the values of its earlier rows at this size, before its batch ends. */        \
+    X(WRITTEN_ROWS_SIZE, 2 << 20, 1, 1 << 16)                                                      \
     /* A scan's batch ends when its rows refer to so many bytes of large values. */                \
     X(SCAN_LARGE_VALUES_SIZE, 2 << 20, 16, 4096)                                                   \
     /* If combined indexes find more keys, the whole table is scanned. */                          \

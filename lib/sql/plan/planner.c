@@ -103,6 +103,15 @@ static void need_join(struct level *lv, const struct join_node *n)
         need_join(lv, n->items[i]);
 }
 
+/* The actions of MERGE read the stored row, so its values need not pass through the join. */
+static void forget_target_columns(struct level *lv)
+{
+    int at = lv->rel_of_table[lv->q->target_table];
+
+    if (at >= 0 && lv->rels[at].needed != NULL)
+        memset(lv->rels[at].needed, false, lv->rels[at].layout->column_count);
+}
+
 static void find_needed(struct level *lv, const struct join_node *tree)
 {
     struct query *q = lv->q;
@@ -116,6 +125,8 @@ static void find_needed(struct level *lv, const struct join_node *tree)
     need(lv, q->having);
     for (size_t i = 0; i < lv->extra.count; i++)
         need(lv, lv->extra.items[i]);
+    if (q->kind == QUERY_MERGE)
+        forget_target_columns(lv);
     for (size_t i = 0; i < lv->rel_count; i++) {
         for (size_t k = 0; k < lv->rels[i].lateral_count; k++)
             need(lv, lv->rels[i].lateral[k].expr);

@@ -417,6 +417,7 @@ static status modify_batch(struct modify_op *o, const struct batch *b, const uin
         if (!st_ok(st) && calls != NULL)
             sequence_rewind_between(x->c->sequences, calls[i], input_calls);
         TRY_RETURN(st);
+        modify_end_row(o);
         TRY_RETURN(sql_maybe_yield(x->c));
     }
     o->row_calls = 0;
@@ -438,18 +439,37 @@ static bool gathers(struct modify_op *o, bool is_remote)
 }
 
 /* *rest: the input's status after the batch, if it was read further. */
+static void free_arena(void *a)
+{
+    arena_free(a);
+}
+
+/* For what must last as long as the batch, which op.rows may not. */
+static struct arena *batch_arena(struct modify_op *o)
+{
+    struct execution *x = o->op.x;
+
+    if (o->batch_arena == NULL) {
+        o->batch_arena = arena_new(arena_heap(x->arena), &x->account);
+        arena_on_end(x->arena, free_arena, o->batch_arena);
+    }
+    return o->batch_arena;
+}
+
 static status take_batch(struct modify_op *o, const struct batch *b, status *rest)
 {
     struct execution *x = o->op.x;
     bool              is_remote = prefetches_locks(o);
     uint64_t         *calls = NULL;
 
+    if (o->batch_arena != NULL)
+        arena_reset(o->batch_arena);
     if (op_takes_ahead(o->op.left) && batch_live_count(b) > 1) {
-        calls = ARENA_ARRAY(o->op.rows, uint64_t, batch_live_count(b));
+        calls = ARENA_ARRAY(batch_arena(o), uint64_t, batch_live_count(b));
         op_row_calls(o->op.left, b, calls);
     }
     if (gathers(o, is_remote))
-        TRY_RETURN(op_gather(o->op.left, o->op.rows, &b, &calls, rest));
+        TRY_RETURN(op_gather(o->op.left, batch_arena(o), &b, &calls, rest));
     if (!o->needs_columns && o->has_seen_rows) /* only the row lists its large values */
         o->needs_columns = scan_has_met_large(o->op.left);
     if (is_remote && (batch_live_count(b) > 1 || o->plan->kind == QUERY_INSERT))

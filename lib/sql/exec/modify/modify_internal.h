@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "sql/exec/prefetch.h"
+#include "sql/knobs.h"
 #include "sql/write/members.h"
 #include "sql/write/trigger.h"
 #include "sql/xid.h"
@@ -55,6 +56,7 @@ struct modify_op {
      * 0. */
     uint64_t                   row_calls;
     struct lines_ahead        *lines;        /* modify_speculate.c; NULL: none were read ahead */
+    struct arena              *batch_arena;  /* created on demand */
     struct bulk_load          *load;         /* NULL: rows are inserted one by one */
     const bool                *used_columns; /* modify_fetch_old(); NULL: all */
     bool                       knows_used_columns;
@@ -91,6 +93,13 @@ static inline const struct table_row *as_named(struct modify_op *o, const struct
 static inline size_t position_of(const struct modify_op *o, int16_t column)
 {
     return (size_t)(o->at->columns != NULL ? o->at->columns[column - 1] : column) - 1;
+}
+
+/* Call it between the rows of a batch, whose large values would not fit in memory together. */
+static inline void modify_end_row(struct modify_op *o)
+{
+    if (KNOB_REACHED(arena_size(o->op.rows), WRITTEN_ROWS_SIZE))
+        arena_reset(o->op.rows);
 }
 
 static inline void copy_old_row(struct modify_op *o)

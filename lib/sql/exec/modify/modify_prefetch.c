@@ -128,6 +128,7 @@ static status expect_merges(struct modify_op *o, const struct batch *b)
         wide_input(o, b, at);
         TRY_RETURN(modify_switch_to_stored(o, b, at));
         TRY_RETURN(merge_choose_before_lock(o, keys->values[at].s, &action));
+        modify_end_row(o);
         if (action == NULL)
             continue;
         table = write_target_table(o->target);
