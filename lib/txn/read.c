@@ -2,7 +2,6 @@
 #include "kv/revalidate.h"
 #include "kv/util/hash.h"
 #include "range/keys.h"
-#include "txn/covered.h"
 #include "txn/leaf_internal.h"
 #include "txn/reuse.h"
 #include "txn/speculate_internal.h"
@@ -474,7 +473,7 @@ status txn_lock_key(struct txn *t, slice key, struct arena *a, struct txn_row *o
     return txn_lock_and_fetch(t, &q, &l, out);
 }
 
-/* ---- covered.h ---- */
+/* ---- covered keys ---- */
 
 hlc_ts txn_cursor_version(const struct txn_cursor *c)
 {
@@ -499,26 +498,47 @@ static status get_current(struct txn *t, hlc_ts ts, slice key, struct arena *a, 
     return st == STATUS_NO_DATA ? STATUS_OK : st;
 }
 
-/* Only at READ COMMITTED can an own write replace a version that is newer than the snapshot. The
+/* The read of the covering key has resolved the uncertainty. */
+static status get_at_snapshot(struct txn *t, slice key, struct arena *a, slice *value)
+{
+    struct kv_read      read = {.untracked = txn_is_private(t, key), .as_of = t->as_of};
+    struct engine_value v;
+    uint64_t            hash = key_hash(key);
+
+    TRY_RETURN(get_version(t, &read, key, hash, SLICE_EMPTY, a, &v));
+    if (v.found && v.ts > t->read_ts) {
+        read.ts = read.limit = t->read_ts;
+        TRY_RETURN(
+            txn_fail(t, kv_get_and_fetch(t->system->kv, &t->kv, &read, key, hash, a, &v, NULL)));
+    }
+    if (v.found && !v.tombstone)
+        *value = v.value;
+    return STATUS_OK;
+}
+
+/* At READ COMMITTED, an own write may be based on a version that is newer than the snapshot. The
  * lock keeps that version the newest. */
+static bool is_after_snapshot(const struct txn *t, hlc_ts version)
+{
+    return version == VERSION_OWN ? t->isolation == TXN_READ_COMMITTED : version > t->read_ts;
+}
+
 status txn_get_covered(struct txn *t, hlc_ts version, slice key, struct arena *a, slice *value)
 {
     struct own_write own = {0};
-    bool             found;
 
     *value = SLICE_EMPTY;
     TRY_RETURN(txn_enter(t));
     TRY_RETURN(txn_ensure_read_ts(t, 0));
-    if (version == VERSION_OWN)
-        TRY_RETURN(txn_find_own(t, key, UINT32_MAX, a, &own));
+    if (txn_has_writes(t) && (version == VERSION_OWN || version == VERSION_SEEN))
+        TRY_RETURN(
+            txn_find_own(t, key, version == VERSION_OWN ? UINT32_MAX : txn_read_seq(t), a, &own));
     if (own.is_one)
-        give_own_value(&own, a, value, &found);
-    else if (version == VERSION_SEEN)
-        TRY_RETURN(get(t, key, SLICE_EMPTY, false, a, value, &found));
-    else if (version == VERSION_OWN ? t->isolation != TXN_READ_COMMITTED : version <= t->read_ts)
-        TRY_RETURN(get_stored(t, key, SLICE_EMPTY, false, a, value, &found));
-    else
+        give_own_value(&own, a, value, &(bool){false});
+    else if (is_after_snapshot(t, version))
         return get_current(t, version == VERSION_OWN ? 0 : version, key, a, value);
+    else
+        TRY_RETURN(get_at_snapshot(t, key, a, value));
     t->usage.read_bytes += key.size + value->size;
     return STATUS_OK;
 }

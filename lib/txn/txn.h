@@ -243,7 +243,7 @@ status MAY_YIELD txn_try_catch_up(struct txn *t) MUST_CHECK;
 struct txn_row {
     bool   found;
     slice  value;   /* if found: a copy in the caller's arena */
-    hlc_ts version; /* of `value`: see covered.h */
+    hlc_ts version; /* of `value`: see txn_get_covered() */
     /* LOCK_SKIP, and another transaction holds the lock: nothing was locked or read. */
     bool   skipped;
     /* READ COMMITTED: the row is newer than the statement's snapshot, so the statement must
@@ -466,5 +466,19 @@ void         txn_keep_locks(struct txn *t);
  * transaction back. A transaction has at most one such function. */
 typedef status MAY_YIELD txn_last_step_fn(void *arg);
 void                     txn_set_last_step(struct txn *t, txn_last_step_fn *fn, void *arg);
+
+/* ---- reading the keys of txn_write_covered() ---- */
+
+/* A version is a timestamp at which the covering key had the value that was read, or one of: */
+#define VERSION_SEEN ((hlc_ts)0) /* what a plain read of the running statement returns */
+#define VERSION_OWN  HLC_TS_MAX  /* the transaction's newest write */
+
+/* The version of the row that the cursor has returned last. The cursor must not lock. */
+hlc_ts txn_cursor_version(const struct txn_cursor *c);
+
+/* Read a covered key as it belongs to one version of the covering key, whose read stands for this
+ * one in the read set. *value is a copy in `a`, or empty. */
+status MAY_YIELD txn_get_covered(struct txn *t, hlc_ts version, slice key, struct arena *a,
+                                 slice *value) MUST_CHECK;
 
 #endif

@@ -119,7 +119,7 @@ END
     create_tables
     q "update busy set body = repeat('x', 10000)::bytea"
     size=$(q "select pg_table_size('busy')")
-    for _ in 1 2 3 4; do q 'update busy set body = body'; done
+    for i in 1 2 3 4; do q "update busy set body = repeat('$i', 10000)::bytea"; done
     [ "$(q "select pg_table_size('busy') between $size * 0.8 and $size * 1.2")" = t ]
     [ "$(q "select pg_database_size('postgres') < $size * 1.3 and pg_tablespace_size('pg_default') < $size * 1.3")" = t ]
     [ "$(q 'select pg_tablespace_size(0::oid) is null')" = t ]

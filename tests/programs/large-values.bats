@@ -3,6 +3,7 @@
 # has concurrency and faults.
 bats_require_minimum_version 1.5.0
 load common
+load cluster
 load purge
 
 setup() { STORE=$BATS_TEST_TMPDIR/store; }
@@ -51,6 +52,20 @@ checksum() { q "select md5(string_agg(d::text, '' order by id)) from ${1:-doc} d
     at_most 30 read 'select * from doc order by id desc limit 3'
     PGOPTIONS='-c enable_nestloop=off' at_most 20 read "select d.body from doc d join (values (md5('7'))) v (name) using (name)"
     (($(blocks read 'select max(md5(body)) from doc') >= 38 * 8))
+}
+
+@test "a write holds the values of few rows at a time" {
+    start_node "$STORE" --sql-memory 64MiB
+    q 'create table t (id int primary key, n int, b text); create table s (id int primary key); insert into s select generate_series(1, 400)'
+    for i in 0 1 2 3; do q "insert into t select id, 0, repeat(md5(id::text), 8192) from s where id % 4 = $i"; done
+    q "create function keep() returns trigger language plpgsql as 'begin return new; end'; analyze"
+    local statement
+    for statement in 'update t set n = ascii(b) from s where s.id = t.id' 'insert into t (id) table s on conflict (id) do update set n = ascii(t.b)' \
+        "merge into t using s on s.id = t.id when matched and b <> '' then update set n = 2" 'delete from t returning ascii(b)' \
+        "alter table t add check (b <> '') not valid; update t set n = 1" \
+        'create trigger keep before update on t for each row execute function keep(); update t set n = 1'; do
+        q "begin; $statement; rollback"
+    done
 }
 
 @test "SET STORAGE decides where new values go, and is inherited and dumped" {
@@ -111,15 +126,23 @@ checksum() { q "select md5(string_agg(d::text, '' order by id)) from ${1:-doc} d
     [ "$(q 'select count(*), sum(length(body)) from doc')" = "39|$((38 * 65536))" ]
 }
 
-@test "a damaged value fails only its readers; range check names it, and values without a row" {
-    local build=${LINERA_BIN:-$ROOT/build/test/bin} id row
-    documents
-    for id in 1 2 99; do row[id]=$(linera-admin range split doc $id --format ndjson | jq -r .start_key); done
-    end_node
-    plant() { "${build%/bin}/tests/sim/test_compare" plant "$STORE" "${row[$1]/\/1\//\/2147483647\/}0005" "${@:2}"; }
-    plant 1 nonsense
+# The keys of the rows 1, 2 and 99.
+find_keys() { for id in 1 2 99; do ROWS[id]=$(linera-admin range split doc $id --format ndjson | jq -r .start_key); done; }
+
+# In a stopped store, replace the value of row 1, remove that of row 2, and add one for the absent row 99.
+damage_values() {
+    local build=${LINERA_BIN:-$ROOT/build/test/bin}
+    plant() { "${build%/bin}/tests/sim/test_compare" plant "$STORE" "${ROWS[$1]/\/1\//\/2147483647\/}0005" "${@:2}"; }
+    plant 1 other
     plant 2
     plant 99 orphan
+}
+
+@test "a damaged value fails only its readers; range check names it, and values without a row" {
+    documents
+    find_keys
+    end_node
+    damage_values
     start_node "$STORE"
     LINERA_HTTP=http://127.0.0.1:$HTTP_PORT
     [ "$(q 'select count(name) from doc')" = 40 ]
@@ -133,4 +156,23 @@ surplus (large values): the index has a surplus entry for a row
 END
     q "update doc set body = null where id = 1; delete from doc where id = 2"
     [ "$(q 'select count(md5(body)) from doc')" = 38 ]
+}
+
+@test "after a loss of quorum, rows get the values that are left" {
+    three_nodes
+    export LINERA_HTTP
+    LINERA_HTTP=http://$(field_of 1 http)
+    on 1 "create table doc (id int primary key, owner int, name text, n int, body text); create index on doc (length(body));
+          insert into doc select i, 0, '', 0, repeat(i::text, 5000) from generate_series(1, 3) i"
+    find_keys
+    await_replicas
+    for n in 2 3 1; do linera-cluster kill "$n" --dir "$LINERA_CLUSTER"; done
+    STORE=$(field_of 1 dir) damage_values
+    linera-cluster restart 1 --dir "$LINERA_CLUSTER" 3>&- &
+    recovers() { read -rt 0.5 <> <(:) || linera-admin recover 2 3 --yes; }
+    until_true 60 recovers
+    wait $!
+    is_repaired() { [ "$(on 1 "select string_agg(coalesce(left(body, 5), '-'), ' ' order by id) from doc")" = 'other - 33333' ]; }
+    until_true 60 is_repaired
+    until_true 60 linera-admin range check --table doc
 }

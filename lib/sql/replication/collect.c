@@ -27,14 +27,58 @@ void collector_scoped_end(struct collector *x)
 
 /* ---- one row ---- */
 
-status source_row_decode(struct source_table *t, struct arena *a, slice key, slice value, hlc_ts ts,
-                         struct source_row *out)
+static status decode_stored(struct source_table *t, struct arena *a, slice key, slice value,
+                            struct source_row *out)
 {
     TRY_RETURN(source_table_prepare(t));
     out->table = t;
     table_row_init(t->layout, a, &out->row);
-    TRY_RETURN(table_decode_entry(t->layout, t->layout->indexes, a, key, value, NULL, &out->row));
-    return large_values_fetch_as_of(t->layout, txn_system_of(t->epoch->c.txn), ts, a, &out->row);
+    return table_decode_entry(t->layout, t->layout->indexes, a, key, value, NULL, &out->row);
+}
+
+status source_row_decode(struct source_table *t, struct arena *a, slice key, slice value, hlc_ts ts,
+                         struct source_row *out)
+{
+    TRY_RETURN(decode_stored(t, a, key, value, out));
+    return large_values_fetch_as_of(t->layout, txn_system_of(t->epoch->c.txn), ts, a, NULL,
+                                    &out->row);
+}
+
+static bool sends_old_rows(const struct source_table *t)
+{
+    return t->epoch->options->has_old_rows || t->relation.identity == 'f';
+}
+
+/* The columns that are needed of a row before its change. NULL: all. */
+static const bool *old_columns(const struct source_table *t, struct arena *a)
+{
+    bool *used;
+
+    if (sends_old_rows(t) || t->filters[PUBLISH_UPDATE] != NULL ||
+        t->filters[PUBLISH_DELETE] != NULL)
+        return NULL;
+    used = ARENA_ARRAY(a, bool, t->desc->column_count + 1);
+    for (size_t i = 0; i < t->relation.column_count; i++)
+        if (t->relation.columns[i].is_key && t->positions[i] < t->desc->column_count)
+            used[t->positions[i]] = true;
+    for (size_t i = 0; i < t->layout->index_count; i++)
+        if (t->desc->indexes[i].unique || t->desc->indexes[i].enforces != 0)
+            index_mark_inputs(t->layout, &t->layout->indexes[i], used);
+    for (const struct unique_key *k = t->keys; k < t->keys + t->key_count; k++)
+        for (size_t i = 0; i < t->desc->column_count; i++)
+            used[i] |= k->reads[i] || k->hashed[i];
+    return used;
+}
+
+/* The row that the commit at `ts` has replaced. Only the large values that are needed are fetched. */
+static status decode_old(struct source_table *t, struct arena *a, slice key, slice value, hlc_ts ts,
+                         struct source_row *out)
+{
+    TRY_RETURN(decode_stored(t, a, key, value, out));
+    return out->row.large != NULL
+               ? large_values_fetch_as_of(t->layout, txn_system_of(t->epoch->c.txn), ts - 1, a,
+                                          old_columns(t, a), &out->row)
+               : STATUS_OK;
 }
 
 bool source_has_column(const struct table_desc *t, size_t position)
@@ -146,10 +190,10 @@ status collector_add(struct collector *x, struct arena *a, hlc_ts ts, struct sou
 {
     const struct source_table *t = x->table;
     struct row_change          c = {CHANGE_UPDATE, ts, .relation = &t->relation};
-    bool                is_full = t->epoch->options->has_old_rows || t->relation.identity == 'f';
-    enum publish_action action = before->table == NULL  ? PUBLISH_INSERT
-                                 : after->table == NULL ? PUBLISH_DELETE
-                                                        : PUBLISH_UPDATE;
+    bool                       is_full = sends_old_rows(t);
+    enum publish_action        action = before->table == NULL  ? PUBLISH_INSERT
+                                        : after->table == NULL ? PUBLISH_DELETE
+                                                               : PUBLISH_UPDATE;
 
     if (!t->published.actions[action])
         return STATUS_OK;
@@ -296,7 +340,7 @@ static status add_entry(struct collector *x, hlc_ts ts, uint64_t position, slice
     reorder_set_part(x->out, x->is_in_order ? PART_LOG : PART_VERSIONS, position);
     arena_reset(x->scratch);
     if (older != NULL)
-        TRY_RETURN(source_row_decode(x->table, x->scratch, key, *older, ts - 1, &before));
+        TRY_RETURN(decode_old(x->table, x->scratch, key, *older, ts, &before));
     if (newer != NULL)
         TRY_RETURN(source_row_decode(x->table, x->scratch, key, *newer, ts, &after));
     if (changes_primary_key(x->table->desc, &before, &after)) {

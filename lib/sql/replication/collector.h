@@ -14,7 +14,8 @@ struct source_row {
     struct table_row     row;
 };
 
-/* Decode an entry of the primary index, which was current at `ts`. The row borrows from `a`, the key and the value. */
+/* Decode an entry of the primary index, which was current at `ts`. The row borrows from `a`, the
+ * key and the value. */
 status MAY_YIELD source_row_decode(struct source_table *t, struct arena *a, slice key, slice value,
                                    hlc_ts ts, struct source_row *out) MUST_CHECK;
 /* Clear r->table if the row fails the filter. */

@@ -194,7 +194,7 @@ static status show_row(struct changes *x, struct period *e, struct arena *a, sli
     TRY_RETURN(sql_maybe_yield(x->c));
     table_row_init(e->layout, a, &row);
     TRY_RETURN(table_decode_entry(e->layout, &e->layout->indexes[0], a, key, value, NULL, &row));
-    TRY_RETURN(large_values_fetch_as_of(e->layout, x->txns, ts, a, &row));
+    TRY_RETURN(large_values_fetch_as_of(e->layout, x->txns, ts, a, NULL, &row));
     if (x->past_policies != NULL)
         TRY_RETURN(past_policies_show(x->past_policies, ts, &row, &is_shown));
     if (x->policy != NULL && is_shown)

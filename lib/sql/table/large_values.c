@@ -5,7 +5,7 @@
 
 #include "range/keys.h"
 #include "sql/table/table_internal.h"
-#include "txn/covered.h"
+#include "txn/usage.h"
 
 /* ---- keys ---- */
 
@@ -48,6 +48,22 @@ size_t large_key_column(slice key)
                : SIZE_MAX;
 }
 
+slice large_key_row(slice key)
+{
+    key = slice_from(key, key_group(key).size);
+    return slice_make(key.data, key.size - MIN(key.size, sizeof(uint16_t)));
+}
+
+bool row_refers_to(slice stored, slice value_key)
+{
+    struct large_ref ref;
+
+    for (slice rest = row_large_refs(stored); large_ref_take(&rest, &ref);)
+        if (ref.column == large_key_column(value_key))
+            return true;
+    return false;
+}
+
 uint64_t large_value_hash(slice value)
 {
     return XXH3_64bits(value.data, value.size);
@@ -69,12 +85,13 @@ static status lost_value(const struct table_layout *l, size_t column)
         status_new(ST_CORRUPT,
                    "a large value in column %zu of relation \"%s\" is missing or damaged",
                    column + 1, l->desc->name),
-        "\"linera-admin range check\" lists the rows. Set the column to null, or delete the row.");
+        "\"linera-admin range check\" lists the rows. Setting the column to null works unless an "
+        "index or a trigger needs its value.");
 }
 
-static bool matches(const struct large_read *r)
+bool large_value_matches(struct large_ref ref, slice value)
 {
-    return r->value.size == r->ref.size && large_value_hash(r->value) == r->ref.hash;
+    return value.size == ref.size && large_value_hash(value) == ref.hash;
 }
 
 status large_values_read(const struct table_layout *l, struct large_source *source,
@@ -88,7 +105,8 @@ status large_values_read(const struct table_layout *l, struct large_source *sour
     for (struct large_read *r = reads; r < reads + count; r++) {
         datum value = {.s = r->value};
 
-        if (!matches(r) || !type_value_is_sound(l->types[r->ref.column], value))
+        if (!large_value_matches(r->ref, r->value) ||
+            !type_value_is_sound(l->types[r->ref.column], value))
             return lost_value(l, r->ref.column);
         *r->place = value;
     }
@@ -116,6 +134,17 @@ status large_values_fetch(const struct table_layout *l, struct large_source *sou
     return count > 0 ? large_values_read(l, source, reads, count, a) : STATUS_OK;
 }
 
+/* At READ COMMITTED, an own row that a scan sees may have kept a value that is newer than the
+ * snapshot. */
+static status get_one(struct txn *txn, struct large_read *r, struct arena *a)
+{
+    TRY_RETURN(txn_get_covered(txn, r->row->version, r->key, a, &r->value));
+    return r->row->version == VERSION_SEEN && txn_isolation(txn) == TXN_READ_COMMITTED &&
+                   txn_usage(txn).writes > 0 && !large_value_matches(r->ref, r->value)
+               ? txn_get_covered(txn, VERSION_OWN, r->key, a, &r->value)
+               : STATUS_OK;
+}
+
 static status get_from_txn(struct large_source *source, struct large_read *reads, size_t count,
                            struct arena *a)
 {
@@ -127,7 +156,7 @@ static status get_from_txn(struct large_source *source, struct large_read *reads
             txn_expect_get(txn, reads[i].key);
     }
     for (struct large_read *r = reads; r < reads + count; r++)
-        TRY_RETURN(txn_get_covered(txn, r->row->version, r->key, a, &r->value));
+        TRY_RETURN(get_one(txn, r, a));
     return arena_check(a);
 }
 
@@ -137,7 +166,7 @@ struct large_txn_source large_source_of_txn(struct txn *txn)
 }
 
 status large_values_fetch_as_of(const struct table_layout *l, struct txn_system *txns, hlc_ts ts,
-                                struct arena *a, const struct table_row *row)
+                                struct arena *a, const bool *wanted, const struct table_row *row)
 {
     struct large_txn_source past = large_source_of_txn(NULL);
     status                  st;
@@ -146,7 +175,7 @@ status large_values_fetch_as_of(const struct table_layout *l, struct txn_system 
         return STATUS_OK;
     TRY_RETURN(txn_begin(txns, &(struct txn_options){.as_of = ts, .account = arena_account(a)},
                          &past.txn));
-    st = large_values_fetch(l, &past.source, a, NULL, row);
+    st = large_values_fetch(l, &past.source, a, wanted, row);
     txn_free(past.txn);
     return st;
 }

@@ -33,8 +33,10 @@ struct large_ref {
     uint64_t hash;
 };
 
+/* The references of a stored row; empty if it has none. */
+slice row_large_refs(slice stored);
 /* Consume the next reference of large_refs.bytes. False at their end. */
-bool large_ref_take(slice *bytes, struct large_ref *out);
+bool  large_ref_take(slice *bytes, struct large_ref *out);
 
 /* The keys of all large values of the table begin with this prefix; in `a`. */
 slice large_values_prefix(const struct table_layout *l, struct arena *a);
@@ -43,6 +45,9 @@ slice large_value_key(const struct table_layout *l, struct arena *a, slice row_k
 
 /* The column of such a key, or of its end; SIZE_MAX if it has none. */
 size_t large_key_column(slice key);
+
+/* The key of the value's row, without its prefix. */
+slice large_key_row(slice key);
 
 /* Whether one of the columns has a type that can be stored apart. */
 bool may_be_unfetched(const struct table_layout *l, const bool *wanted);
@@ -80,10 +85,10 @@ struct large_txn_source {
 };
 struct large_txn_source large_source_of_txn(struct txn *txn);
 
-/* Fetch all values of a row that was current at `ts`. The caller keeps that time readable. */
+/* The same for a row that was current at `ts`. The caller keeps that time readable. */
 status MAY_YIELD large_values_fetch_as_of(const struct table_layout *l, struct txn_system *txns,
-                                          hlc_ts ts, struct arena *a, const struct table_row *row)
-    MUST_CHECK;
+                                          hlc_ts ts, struct arena *a, const bool *wanted,
+                                          const struct table_row *row) MUST_CHECK;
 
 /* large_values_fetch() for a row of the table's transaction. If the transaction has written the
  * row, call it before the row is written again. */
@@ -94,6 +99,10 @@ status MAY_YIELD table_fetch(struct table *t, struct arena *a, const bool *wante
 status MAY_YIELD table_decode_at(struct table *t, const struct txn_cursor *cursor,
                                  const struct index_layout *ix, struct arena *a, slice key,
                                  slice value, const bool *wanted, struct table_row *row) MUST_CHECK;
+
+/* After a loss of quorum: remove the values without a row, and give each row the values that are
+ * stored for it, or nulls. It changes *rows rows, and leaves their indexes alone. */
+status MAY_YIELD table_repair_large_values(struct table *t, uint64_t *rows) MUST_CHECK;
 
 /* ---- rows for logs, which outlive the values of their versions ---- */
 

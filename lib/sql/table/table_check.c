@@ -296,22 +296,19 @@ static status visit_entry(struct checker *k, size_t index, slice key, slice valu
 
 static status visit_large_value(struct checker *k, slice key)
 {
-    struct table    *t = k->t;
-    uint64_t         hash = XXH3_64bits(key.data, key.size);
-    slice            row_key = slice_from(key, key_group(key).size), row = SLICE_EMPTY;
-    struct large_ref ref;
+    struct table *t = k->t;
+    uint64_t      hash = XXH3_64bits(key.data, key.size);
+    slice         row = SLICE_EMPTY;
 
     if (!k->is_second_pass)
         k->buckets[hash % BUCKETS] -= hash;
     if (!k->is_second_pass || k->buckets[hash % BUCKETS] == 0)
         return STATUS_OK;
     buf_set(&t->key_old, t->layout->indexes[0].prefix);
-    buf_append(&t->key_old, row_key.data, row_key.size - MIN(row_key.size, sizeof(uint16_t)));
+    buf_append_slice(&t->key_old, large_key_row(key));
     TRY_RETURN(txn_get(t->txn, buf_slice(&t->key_old), t->scratch, &row, &(bool){false}));
-    for (slice rest = row_large_refs(row); large_ref_take(&rest, &ref);)
-        if (ref.column == large_key_column(row_key))
-            return STATUS_OK;
-    note(k, INDEX_ENTRY_SURPLUS, t->layout->index_count, key, false);
+    if (!row_refers_to(row, key))
+        note(k, INDEX_ENTRY_SURPLUS, t->layout->index_count, key, false);
     return STATUS_OK;
 }
 

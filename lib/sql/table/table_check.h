@@ -28,7 +28,7 @@ struct table_check {
     uint32_t                    database_oid, table_oid;
     uint32_t                    index_oid; /* 0: all indexes */
 
-    /* Results; all zero for a table that is gone or has no secondary index. */
+    /* Results; all zero for a table that is gone, or has no secondary index or large value. */
     uint64_t                indexes, rows;
     struct index_difference differences[INDEX_DIFFERENCES_MAX];
     size_t                  difference_count; /* if at the maximum, there may be more */

@@ -10,7 +10,6 @@
 #include "sql/table/table_key_head.h"
 #include "sql/types/tid.h"
 #include "storage/columns.h"
-#include "txn/covered.h"
 
 static void invert(char *p, size_t size)
 {

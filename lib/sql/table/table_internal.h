@@ -166,8 +166,6 @@ struct large_plan {
 };
 
 /* table_codec.c */
-/* The references of a stored row; empty if it has none. */
-slice  row_large_refs(slice stored);
 void   row_encode_with_refs(const struct table_layout *l, const struct table_row *row,
                             const struct large_column *columns, struct buf *out);
 /* Append a stored row, with `values` (by column) in place of its references. */
@@ -175,6 +173,8 @@ status row_merge_large(const struct table_layout *l, slice stored, const datum *
                        struct buf *out) MUST_CHECK;
 
 uint64_t large_value_hash(slice value);
+bool     large_value_matches(struct large_ref ref, slice value);
+bool     row_refers_to(slice stored, slice value_key);
 void     layout_large_columns(struct arena *a, struct table_layout *l);
 
 /* Encode a row that has its key into t->value. `old` may be NULL. */
@@ -194,6 +194,11 @@ bool large_next_written(struct table *t, const struct large_plan *p, const struc
 /* Remove a row's values, except for the columns that have one in `stay`, which may be NULL. */
 status MAY_YIELD large_remove(struct table *t, const struct large_refs *old,
                               const struct large_column *stay) MUST_CHECK;
+
+/* table_schema.c. Replace whatever is stored at that key of the primary index, and its large values.
+ * `row` has all its values, or is NULL for a deletion. */
+status MAY_YIELD table_replace_row(struct table *t, slice row_key, const struct table_row *row)
+    MUST_CHECK;
 
 static inline bool index_is_untouched(const struct table *t, size_t index)
 {

@@ -6,7 +6,6 @@
 #include "sql/catalog/change.h"
 #include "sql/table/table_prefetch.h"
 #include "sql/table/table_internal.h"
-#include "txn/covered.h"
 #include "txn/row_move.h"
 
 static slice row_full_key(struct table *t, slice row_key)

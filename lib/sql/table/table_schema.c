@@ -432,9 +432,7 @@ out:
 
 /* ---- applying the change log to a copy ---- */
 
-/* The copy may have any version of the row, so its large values are those of what is stored. `row`
- * is NULL for a deletion. */
-static status replace_copied_row(struct table *t, slice row_key, const struct table_row *row)
+status table_replace_row(struct table *t, slice row_key, const struct table_row *row)
 {
     struct large_plan large;
     slice             stored = SLICE_EMPTY;
@@ -446,6 +444,8 @@ static status replace_copied_row(struct table *t, slice row_key, const struct ta
         return STATUS_OK;
     if (t->layout->large_column_count > 0)
         TRY_RETURN(txn_get(t->txn, buf_slice(&t->key), t->scratch, &stored, &found));
+    else if (row != NULL && row->large != NULL) /* since SET STORAGE PLAIN */
+        TRY_RETURN(large_remove(t, row->large, NULL));
     TRY_RETURN(
         large_remove(t, &(struct large_refs){row_key, .bytes = row_large_refs(stored)}, NULL));
     if (row == NULL)
@@ -462,7 +462,7 @@ static status remove_from_copy(struct table *t, size_t index, const struct table
     bool                found;
 
     if (index == 0)
-        return replace_copied_row(t, old->key, NULL);
+        return table_replace_row(t, old->key, NULL);
     if (index_is_inverted(t->layout->indexes[index].desc))
         return terms_change(t, index, old, NULL, true);
     TRY_RETURN(table_ignore_old_row_error(entry_of_row(t, index, old, &e)));
@@ -505,7 +505,7 @@ status table_apply_to_copy(struct table *t, const struct table_copy *copy,
     if (!found)
         return STATUS_OK;
     TRY_RETURN(convert(copy, &row, a, &converted));
-    TRY_RETURN(replace_copied_row(copy->to, converted.key, &converted));
+    TRY_RETURN(table_replace_row(copy->to, converted.key, &converted));
     for (size_t i = 1; i < copy->to->layout->index_count; i++) {
         if (index_is_inverted(copy->to->layout->indexes[i].desc)) {
             TRY_RETURN(terms_change(copy->to, i, NULL, &converted, true));

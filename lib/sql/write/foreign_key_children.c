@@ -12,7 +12,6 @@
 #include "sql/table/table_prefetch.h"
 #include "sql/write/foreign_key_internal.h"
 #include "sql/table/table_shards.h"
-#include "txn/covered.h"
 
 /* The index whose leading columns are the foreign key's, the values in its order; NULL: scan. */
 static const struct index_layout *child_index(const struct table_layout    *l,

@@ -8,7 +8,6 @@
 #include "sql/table/large_values.h"
 #include "sql/table/table_build.h"
 #include "sql/table/table_regions.h"
-#include "txn/covered.h"
 #include "txn/written.h"
 
 /* An entry of the primary index. */

@@ -1,6 +1,8 @@
 /* Each range may have lost different commits. The descriptor decides what a table consists of, and
- * the rows decide what its indexes contain. No row is changed. */
+ * the rows decide what its indexes contain. A row changes only if it has lost a large value. */
 #include "sql/ddl/salvage/recovery_table.h"
+
+#include <inttypes.h>
 
 #include "hlc/time_text.h"
 #include "jobs/runner.h"
@@ -10,8 +12,10 @@
 #include "sql/copier/copier.h"
 #include "sql/ddl/index.h"
 #include "sql/ddl/online/online.h"
+#include "sql/table/large_values.h"
 #include "sql/table/table_check.h"
 #include "sql/table/table_feed.h"
+#include "txn/bulk/load.h"
 
 /* A scan does not find a lost index that has no live entries. */
 enum { KEY_IDS_SKIPPED = 32 };
@@ -29,7 +33,8 @@ struct table_repair {
     size_t                index_count;
     /* What its storage contains. */
     uint64_t              key_id_max;
-    bool                  has_lost_columns;
+    bool                  has_lost_columns, has_large_values;
+    uint64_t              rows_with_lost_values;
     hlc_ts                lost_rewrite_ts; /* of the commit that left it with fewer rows; 0: none */
     /* The index that is being checked. */
     uint32_t              index_oid;
@@ -221,10 +226,11 @@ static status find_lost_columns(struct table_repair *r, struct sql_context *c, s
     status             st = STATUS_OK;
 
     TRY_RETURN(txn_scan_open(t, &(struct txn_scan){.start = rows.start, .end = rows.end}, &cursor));
-    while (!r->has_lost_columns) {
+    while (!r->has_lost_columns || !r->has_large_values) {
         TRY(st, sql_maybe_yield(c), done);
         TRY(st, txn_cursor_next(cursor, &key, &value), done);
-        r->has_lost_columns = !row_column_count(value, &known) || known > r->column_count;
+        r->has_lost_columns |= !row_column_count(value, &known) || known > r->column_count;
+        r->has_large_values |= row_large_refs(value).size > 0;
     }
 done:
     txn_cursor_close(cursor);
@@ -257,11 +263,14 @@ static status scan_storage(struct sql_context *c, UNUSED struct arena *a, void *
     struct table_repair     *r = arg;
     const struct txn_options o = {
         .isolation = TXN_SNAPSHOT, .read_only = true, .as_of = txn_read_ts(c->txn)};
-    struct txn *t;
-    status      st;
+    struct kv_span values = span_of(r, KEY_ID_LARGE_VALUES);
+    struct txn    *t;
+    status         st;
 
     TRY_RETURN(txn_begin(r->s->b->txns, &o, &t));
-    st = find_lost_columns(r, c, t);
+    st = txn_span_has_rows(t, values.start, values.end, &r->has_large_values);
+    if (st_ok(st))
+        st = find_lost_columns(r, c, t);
     if (st_ok(st))
         st = find_last_key_id(r, t);
     txn_free(t);
@@ -433,6 +442,27 @@ static status close_if_rewrite_is_lost(struct table_repair *r)
     return STATUS_OK;
 }
 
+/* ---- large values ---- */
+
+static status repair_large_values(struct sql_context *c, struct arena *a, void *arg)
+{
+    struct table_repair       *r = arg;
+    const struct table_desc   *t;
+    const struct table_layout *layout;
+    struct table              *table;
+    status                     st;
+
+    r->rows_with_lost_values = 0;
+    TRY_RETURN(catalog_lock_by_oid(c->catalog, r->oid, TABLE_LOCK_WRITE, &t));
+    if (t == NULL || t->storage_id != r->storage_id)
+        return STATUS_OK;
+    TRY_RETURN(table_layout_new(c, a, t, &layout));
+    TRY_RETURN(table_open(c, a, layout, &table));
+    st = table_repair_large_values(table, &r->rows_with_lost_values);
+    table_close(table);
+    return st;
+}
+
 /* ---- indexes ---- */
 
 static status rebuild_index(struct sql_context *c, struct arena *a, void *arg)
@@ -516,6 +546,13 @@ static status repair_storage(struct table_repair *r)
     TRY_RETURN(close_if_rewrite_is_lost(r));
     if (r->lost_rewrite_ts != 0)
         return STATUS_OK;
+    if (r->has_large_values)
+        TRY_RETURN(transact(r, repair_large_values));
+    if (r->rows_with_lost_values > 0)
+        warn_about(r, arena_printf(r->s->a,
+                                   "in %" PRIu64 " rows, a large value was replaced by that of "
+                                   "another commit, or by null",
+                                   r->rows_with_lost_values));
     TRY_RETURN(compare_index(r)); /* usually all indexes are right, and one scan shows that */
     for (size_t i = 0, count = r->index_name != NULL ? r->index_count : 0; i < count; i++) {
         r->index_oid = r->index_oids[i];

@@ -8,7 +8,6 @@
 #include "sql/table/table_prefetch.h"
 #include "sql/table/vector/cache.h"
 #include "sql/table/vector/hints.h"
-#include "txn/covered.h"
 #include "txn/written.h"
 
 _Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__,

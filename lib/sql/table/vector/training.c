@@ -225,14 +225,17 @@ static status train_region(struct table *table, size_t index, slice label)
 {
     SCOPED(arena) struct arena *a = arena_new(arena_heap(table->arena), table->c->account);
     struct training             w = {table, tree_make(table, index, label, true, a), label, {0}};
+    bool                       *inputs = ARENA_ARRAY(a, bool, table->layout->column_count + 1);
     struct txn_unvalidated      reads;
     struct leaf                 first, *leaves;
     size_t                      count;
     status                      st;
 
     w.sample = sample_make(&w.tree, a);
+    index_mark_inputs(table->layout, &table->layout->indexes[index], inputs);
     txn_begin_unvalidated(table->txn, &reads); /* any sample will do */
-    st = table_read_chunk(table, &(struct table_chunk){.from = label}, NULL, sample_table_row, &w);
+    st =
+        table_read_chunk(table, &(struct table_chunk){.from = label}, inputs, sample_table_row, &w);
     txn_end_unvalidated(table->txn, &reads);
     TRY_RETURN(st);
     TRY_RETURN(header_read(&w.tree, a));
