@@ -250,7 +250,7 @@ static status check_not_null(struct write_target *t, struct arena *scratch,
 {
     const struct table_desc *d = t->plan->layout->desc;
 
-    if (memchr(row->nulls, true, d->column_count) == NULL)
+    if (memchr(row->nulls, 1, d->column_count) == NULL)
         return STATUS_OK;
     for (size_t i = 0; i < d->column_count; i++) {
         status st;
