@@ -193,8 +193,8 @@ static bool change_schema(struct client *c)
         "drop trigger if exists early on doc; drop trigger if exists late on doc; "
         "drop index if exists doc_md5",
         "create index concurrently if not exists doc_md5 on doc (md5(body))",
-        "alter table doc alter n type int8",
-        "alter table doc alter n type int4",
+        "alter table doc alter n type int using n + 0",
+        "alter table doc alter n type int using length(body)",
         "alter table doc alter body set storage main",
         "alter table doc alter body set storage extended",
         "alter table doc alter body set storage external",
