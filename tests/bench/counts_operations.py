@@ -14,6 +14,7 @@ class Size:
     has_instructions: bool
     slack: int = 0  # calls, messages and proposals, in addition to their tolerance
     is_local: bool = False  # not measured through another node
+    is_bound: bool = False  # the counts fall with the machine's speed, so the baseline is their maximum
 
     @property
     def keys(self) -> int:
@@ -164,7 +165,7 @@ OPERATIONS = (
     operation("bulk loop of exception blocks", BULK, FULL, loop("begin insert into t values (i); exception when unique_violation then end")),
     operation("bulk loop of failing casts", BULK, FULL, "begin", "update t set g = 0 where k = {first}",
               loop("begin perform ('x' || i)::int; exception when others then end"), "commit"),
-    operation("bulk nextval", BULK, "create sequence q;", "select max(nextval('q')) from generate_series({first}, {last})"),
+    operation("bulk nextval", replace(BULK, is_bound=True), "create sequence q;", "select max(nextval('q')) from generate_series({first}, {last})"),
     operation("bulk region of the gateway", BULK, "", loop("perform gateway_region()")),
     operation("bulk advisory locks", BULK, "", "select count(pg_advisory_xact_lock(k)) from generate_series({first}, {last}) k"),
     operation("bulk session locks", BULK, "", "select count(pg_advisory_lock(k)) from generate_series({first}, {last}) k", *["select 1"] * 5,
