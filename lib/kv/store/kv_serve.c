@@ -438,8 +438,10 @@ static status serve_writes(struct served *s, const Kv__Writes *m)
     if (s->q->owner_serial == 0 || m->total > ENGINE_BATCH_SIZE_MAX)
         return malformed("no lock owner, or too many writes");
     TRY_RETURN(remote_owner_enter(s->store, s->from, s->q, &v));
-    if (m->offset > v->writes.size || m->chunk.len > m->total - m->offset) {
+    if (m->offset > m->total || m->chunk.len > m->total - m->offset) {
         st = malformed("a write chunk with an invalid offset or size");
+    } else if (m->offset > v->writes.size) { /* the earlier ones have ended with their owner */
+        st = locks_have_moved();
     } else {
         v->writes.size = m->offset;
         /* Reserve the total now, to avoid copies as it grows. Memory is committed only when it is
@@ -459,7 +461,9 @@ static status take_writes(struct served *s, const struct remote_owner *v, Protob
     slice           rest;
 
     *out = rest = sent > 0 ? buf_slice(&v->writes) : pb_slice(batch);
-    if ((sent > 0 && sent != out->size) || !batch_take_op(&rest, &first))
+    if (sent > 0 && sent != out->size) /* its chunks have ended with an earlier owner */
+        return locks_have_moved();
+    if (!batch_take_op(&rest, &first))
         return malformed("an incomplete write set");
     s->key = arena_copy(s->arena, first.key);
     return STATUS_OK;
