@@ -194,7 +194,7 @@ static bool change_schema(struct client *c)
         "drop index if exists doc_md5",
         "create index concurrently if not exists doc_md5 on doc (md5(body))",
         "alter table doc alter n type int using n + 0",
-        "alter table doc alter n type int using length(body)",
+        "alter table doc alter body type text using body || ''",
         "alter table doc alter body set storage main",
         "alter table doc alter body set storage extended",
         "alter table doc alter body set storage external",
