@@ -56,6 +56,7 @@ checksum() { q "select md5(string_agg(d::text, '' order by id)) from ${1:-doc} d
 
 @test "a write holds the values of few rows at a time" {
     start_node "$STORE" --sql-memory 64MiB
+    linera-admin --http "127.0.0.1:$HTTP_PORT" settings set node.worker_reads 0 # each read is a call, as from another node
     q 'create table t (id int primary key, n int, b text); create table s (id int primary key); insert into s select generate_series(1, 400)'
     for i in 0 1 2 3; do q "insert into t select id, 0, repeat(md5(id::text), 8192) from s where id % 4 = $i"; done
     q "create function keep() returns trigger language plpgsql as 'begin return new; end'; analyze"

@@ -405,7 +405,7 @@ static status modify_batch(struct modify_op *o, const struct batch *b, const uin
     for (size_t i = 0; i < batch_live_count(b); i++) {
         status st;
 
-        if (measures)
+        if (measures && o->may_speculate)
             TRY_RETURN(modify_speculate_batch(o, b, &i));
         if (i == batch_live_count(b))
             break;

@@ -44,6 +44,7 @@ status modify_fetch_old(struct modify_op *o)
     if (!o->knows_used_columns)
         o->used_columns = find_used_columns(o);
     o->knows_used_columns = true;
+    o->may_speculate = false; /* it would fetch the values of many rows at once */
     return table_fetch(write_target_table(o->target), o->op.rows, o->used_columns, &o->old);
 }
 

@@ -85,6 +85,7 @@ static status run_batch_row(struct speculative_work *work, size_t position)
 {
     const struct rows_work *w = CONTAINER_OF(work, struct rows_work, work);
 
+    modify_end_row(w->o);
     return modify_row(w->o, w->batch, batch_live_row(w->batch, w->first + position));
 }
 
