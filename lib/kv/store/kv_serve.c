@@ -440,7 +440,7 @@ static status serve_writes(struct served *s, const Kv__Writes *m)
     TRY_RETURN(remote_owner_enter(s->store, s->from, s->q, &v));
     if (m->offset > m->total || m->chunk.len > m->total - m->offset) {
         st = malformed("a write chunk with an invalid offset or size");
-    } else if (m->offset > v->writes.size) { /* the earlier ones have ended with their owner */
+    } else if (m->offset > v->writes.size) { /* the earlier chunks were lost with the locks */
         st = locks_have_moved();
     } else {
         v->writes.size = m->offset;

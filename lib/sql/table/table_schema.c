@@ -258,7 +258,8 @@ static status open_load(const struct filling *f, size_t index, struct txn_load *
     return is_claimed ? txn_load_open(txn, out) : STATUS_OK;
 }
 
-/* Of equal keys, the last one counts, unless they are duplicates. NO_DATA: *value is one. */
+/* Among equal keys the last is loaded. If they violate uniqueness, the result is NO_DATA, and
+   *value is the value of one of them. */
 static status load_batch(const struct filling *f, const struct entry_batch *b,
                          struct txn_load *load, slice *value)
 {

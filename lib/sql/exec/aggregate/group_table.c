@@ -510,7 +510,7 @@ static const uint64_t *find_by_hash(struct group_table *t, struct vector *keys,
 
 /* ---- the array ---- */
 
-/* Such as the label of an operand of UNION ALL. */
+/* The domain of a key that is constant, such as the label of an operand of UNION ALL. */
 static bool find_constant_domain(struct key *k, slice value)
 {
     if (value.size > sizeof k->constant)

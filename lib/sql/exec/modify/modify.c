@@ -438,13 +438,12 @@ static bool gathers(struct modify_op *o, bool is_remote)
     return is_remote && o->effects == 0 && !x->eval.is_order_sensitive;
 }
 
-/* *rest: the input's status after the batch, if it was read further. */
 static void free_arena(void *a)
 {
     arena_free(a);
 }
 
-/* For what must last as long as the batch, which op.rows may not. */
+/* Memory that lasts until the batch ends. op.rows may be reset sooner. */
 static struct arena *batch_arena(struct modify_op *o)
 {
     struct execution *x = o->op.x;
@@ -456,6 +455,7 @@ static struct arena *batch_arena(struct modify_op *o)
     return o->batch_arena;
 }
 
+/* *rest: the input's status after the batch, if it was read further. */
 static status take_batch(struct modify_op *o, const struct batch *b, status *rest)
 {
     struct execution *x = o->op.x;

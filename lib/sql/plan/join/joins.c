@@ -523,7 +523,7 @@ static enum walk_step stop_at_recursion(struct query *q, UNUSED int depth, UNUSE
     return WALK_INTO;
 }
 
-/* Whether the WITH query may be endless, or has side effects. It may read any other. */
+/* Whether the WITH query has side effects, or could read a recursive one, which may be endless. */
 static bool must_stay_lazy(const struct level *lv, const struct table_ref *ref)
 {
     for (int up = 0; up < ref->cte_levels_up; up++)
