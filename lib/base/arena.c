@@ -211,6 +211,19 @@ void arena_set_account(struct arena *a, struct mem_account *account)
     a->account = account;
 }
 
+static void free_owned(void *a)
+{
+    arena_free(a);
+}
+
+struct arena *arena_new_owned(struct arena *owner)
+{
+    struct arena *a = arena_new(owner->heap, owner->account);
+
+    arena_on_end(owner, free_owned, a);
+    return a;
+}
+
 struct arena *arena_new_child(struct arena *a, struct heap *heap)
 {
     struct arena *child = arena_new(a->heap, NULL);

@@ -1,4 +1,5 @@
 /* User-defined aggregates: a state of any type, a transition function, and a final function. */
+#include "base/arena_child.h"
 #include "sql/access/access.h"
 #include "sql/bind/routines/routine_internal.h"
 
@@ -36,11 +37,6 @@ static const struct user_aggregate *aggregate_of(const struct fn_call *call)
     return (const struct user_aggregate *)call->fn->aggregate;
 }
 
-static void free_scratch(void *arena)
-{
-    arena_free(arena);
-}
-
 static struct fn_call call_of(const struct fn_call *call, const struct step *step, uint32_t result)
 {
     return (struct fn_call){.context = call->context,
@@ -74,8 +70,7 @@ static status find_site(struct fn_call *call, struct site **out)
     *out = s = call->state = ARENA_NEW(call->call_arena, struct site);
     s->transition = call_of(call, &u->transition, u->state_type);
     s->final = call_of(call, &u->final, call->result_type);
-    s->scratch = arena_new(arena_heap(call->call_arena), arena_account(call->call_arena));
-    arena_on_end(call->call_arena, free_scratch, s->scratch);
+    s->scratch = arena_new_owned(call->call_arena);
     return STATUS_OK;
 }
 

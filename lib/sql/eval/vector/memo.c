@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "base/arena_child.h"
 #include "sql/eval/eval_internal.h"
 #include "sql/eval/vector/loops.h"
 #include "sql/knobs.h"
@@ -107,11 +108,6 @@ struct memo *memo_new(struct arena *owner, struct eval *e, const struct expr *sl
 
 /* ---- entries ---- */
 
-static void free_results(void *results)
-{
-    arena_free(results);
-}
-
 static void clear(struct memo *m, size_t key_count)
 {
     for (m->size = 2; m->size < MIN(key_count, (size_t)ENTRIES_MAX);)
@@ -157,10 +153,8 @@ static bool keep_int(struct memo *m, datum v, int64_t *out)
 
 static status keep_code(struct memo *m, datum v, int64_t *out)
 {
-    if (m->results == NULL) {
-        m->results = arena_new(arena_heap(m->owner), arena_account(m->owner));
-        arena_on_end(m->owner, free_results, m->results);
-    }
+    if (m->results == NULL)
+        m->results = arena_new_owned(m->owner);
     if (m->e->type == NULL || m->e->type->datum_kind == DATUM_SLICE)
         TRY_RETURN(arena_try_copy(m->results, v.s, &v.s));
     ARENA_GROW(m->results, m->values, m->value_count, m->value_capacity);

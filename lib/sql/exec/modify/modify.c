@@ -5,6 +5,7 @@
  * Reads see the data as of the start of the statement, so no row is processed twice. The rows of
  * RETURNING are buffered until everything is written and checked. So a client that fetches them in
  * parts never sees a half-done statement. */
+#include "base/arena_child.h"
 #include "base/assert.h"
 #include "sql/bind/rewrite/trigger.h"
 #include "sql/catalog/placement/hot_keys.h"
@@ -389,15 +390,12 @@ static status modify_measured_row(struct modify_op *o, const struct batch *b, si
 static status modify_batch(struct modify_op *o, const struct batch *b, const uint64_t *calls)
 {
     struct execution *x = o->op.x;
-    struct table     *table = write_target_table(o->named.target);
     bool              counts = o->effects > 0 && !o->named.fires_before &&
                   (o->plan->kind == QUERY_UPDATE || o->plan->kind == QUERY_MERGE);
     bool     measures = o->may_speculate && !counts && calls == NULL;
     size_t   assigned = 0;
     uint64_t input_calls = execution_calls(x);
 
-    if (o->has_seen_rows && !o->needs_columns)
-        TRY_RETURN(table_lock_seen_batch(table, b, &b->columns[o->plan->key_position]));
     if (x->feed != NULL)
         triggers_set_tag(o->named.target, x->feed->line);
     for (size_t i = 0; counts && i < batch_live_count(b); i++)
@@ -438,20 +436,11 @@ static bool gathers(struct modify_op *o, bool is_remote)
     return is_remote && o->effects == 0 && !x->eval.is_order_sensitive;
 }
 
-static void free_arena(void *a)
-{
-    arena_free(a);
-}
-
 /* Memory that lasts until the batch ends. op.rows may be reset sooner. */
 static struct arena *batch_arena(struct modify_op *o)
 {
-    struct execution *x = o->op.x;
-
-    if (o->batch_arena == NULL) {
-        o->batch_arena = arena_new(arena_heap(x->arena), &x->account);
-        arena_on_end(x->arena, free_arena, o->batch_arena);
-    }
+    if (o->batch_arena == NULL)
+        o->batch_arena = arena_new_owned(o->op.x->arena);
     return o->batch_arena;
 }
 
@@ -472,6 +461,9 @@ static status take_batch(struct modify_op *o, const struct batch *b, status *res
         TRY_RETURN(op_gather(o->op.left, batch_arena(o), &b, &calls, rest));
     if (!o->needs_columns && o->has_seen_rows) /* only the row lists its large values */
         o->needs_columns = scan_has_met_large(o->op.left);
+    if (!o->needs_columns && o->has_seen_rows)
+        TRY_RETURN(table_lock_seen_batch(write_target_table(o->named.target), b,
+                                         &b->columns[o->plan->key_position]));
     if (is_remote && (batch_live_count(b) > 1 || o->plan->kind == QUERY_INSERT))
         TRY_RETURN(modify_expect_locks(o, b));
     return modify_batch(o, b, calls != NULL && calls[0] != execution_calls(x) ? calls : NULL);

@@ -1,4 +1,5 @@
 /* The operators and functions of regular expressions (PostgreSQL 15, sections 9.7.2 and 9.7.3). */
+#include "base/arena_child.h"
 #include "base/utf8.h"
 #include "sql/func/implement.h"
 #include "sql/func/text/regex.h"
@@ -41,11 +42,6 @@ static status compile(struct fn_call *call, struct arena *a, slice pattern,
     return STATUS_OK;
 }
 
-static void free_arena(void *a)
-{
-    arena_free(a);
-}
-
 /* *out is valid until the next call for the same call site. */
 static status compiled(struct fn_call *call, slice pattern, struct regex_flags flags,
                        struct regex **out)
@@ -60,10 +56,8 @@ static status compiled(struct fn_call *call, slice pattern, struct regex_flags f
     *out = p->first.regex;
     if (is_compiled(&p->first, pattern, flags))
         return STATUS_OK;
-    if (p->of_latest == NULL) {
-        p->of_latest = arena_new(arena_heap(call->call_arena), arena_account(call->call_arena));
-        arena_on_end(call->call_arena, free_arena, p->of_latest);
-    }
+    if (p->of_latest == NULL)
+        p->of_latest = arena_new_owned(call->call_arena);
     if (!is_compiled(&p->latest, pattern, flags)) {
         arena_reset(p->of_latest);
         TRY_RETURN(compile(call, p->of_latest, pattern, flags, &p->latest));
