@@ -17,7 +17,7 @@
 /* Whether batches are enabled. On a single node, only a worker uses them. */
 bool kv_can_batch(const struct kv *kv);
 /* A hint: whether this store holds the lease of the key, or of all keys that begin with `prefix`.
- * On a worker, kv_leads_key() consults only the read view, and kv_leads_prefix() is false. */
+ * A worker consults only its read view. */
 bool kv_leads_key(struct kv *kv, slice key);
 bool kv_leads_prefix(struct kv *kv, slice prefix);
 

@@ -16,8 +16,11 @@
 bool txn_has_remote_requests(const struct txn *t);
 /* The same, but false without RPC, where a request costs less than the rows it would save. */
 bool txn_should_read_ahead(const struct txn *t);
-/* Whether batches may help for keys that begin with `prefix`. Always false on a single node. */
+/* Whether batches may help for keys that begin with `prefix`. A worker counts the store thread as remote. */
 bool txn_is_remote_prefix(const struct txn *t, slice prefix);
+/* The same for plain reads. A worker serves them itself, unless they have conflicts. So it batches
+ * reads of its own store only once the transaction has needed the store thread. */
+bool txn_reads_remote_prefix(const struct txn *t, slice prefix);
 
 /* ---- prefetching ----
  *

@@ -4,6 +4,7 @@
  * store would return the same one. Any entry may be dropped at any time; the caller then queries
  * the store itself. */
 #include "base/assert.h"
+#include "env/store_thread.h"
 #include "kv/util/hash.h"
 #include "txn/knobs.h"
 #include "txn/speculate_internal.h"
@@ -166,7 +167,13 @@ bool txn_should_read_ahead(const struct txn *t)
 
 bool txn_is_remote_prefix(const struct txn *t, slice prefix)
 {
-    return t->can_batch && !kv_leads_prefix(t->system->kv, prefix);
+    return t->can_batch && (on_worker() || !kv_leads_prefix(t->system->kv, prefix));
+}
+
+bool txn_reads_remote_prefix(const struct txn *t, slice prefix)
+{
+    return t->can_batch && ((on_worker() && (txn_has_remote_requests(t) || speculates(t))) ||
+                            !kv_leads_prefix(t->system->kv, prefix));
 }
 
 void txn_expect_list(struct txn *t)
@@ -283,12 +290,14 @@ void txn_expect_current_scan(struct txn *t, slice start, slice end, struct txn_s
 
 void txn_expect_lock(struct txn *t, slice key, const struct txn_expected_lock *how)
 {
-    uint64_t                     hash = key_hash(key);
-    const struct prefetch_entry *known = find_useful(t, key, hash);
+    uint64_t                     hash;
+    const struct prefetch_entry *known;
     struct prefetch_entry       *w;
 
-    if (t->as_of || key.size > TXN_KEY_SIZE_MAX)
+    if (t->as_of || key.size > TXN_KEY_SIZE_MAX || (how->was_seen && txn_has_claimed(t, key)))
         return;
+    hash = key_hash(key);
+    known = find_useful(t, key, hash);
     if (txn_is_private(t, key) || speculates(t)) {
         if (!how->is_insert)
             expect_get(t, key, true);

@@ -55,29 +55,31 @@ bool kv_can_batch(const struct kv *kv)
     return !kv->no_batches && (!kv_is_alone(kv) || on_worker());
 }
 
+/* False: this store does not seem to hold the key's lease. */
+static bool find_lease_end(struct kv *kv, slice key, slice *end)
+{
+    struct range_lease lease = {0};
+    uint64_t           leader;
+    const slice       *found = on_worker() ? dispatch_lease_end(kv, key)
+                               : local_find(kv->store, key, &lease, &leader) == RANGE_HERE ? &lease.end
+                                                                                           : NULL;
+
+    *end = found != NULL ? *found : SLICE_EMPTY;
+    return found != NULL;
+}
+
 bool kv_leads_key(struct kv *kv, slice key)
 {
-    struct range_lease lease;
-    uint64_t           leader;
-
-    if (on_worker())
-        return dispatch_leads_key(kv, key);
-    return local_find(kv->store, key, &lease, &leader) == RANGE_HERE;
+    return find_lease_end(kv, key, &(slice){0});
 }
 
 bool kv_leads_prefix(struct kv *kv, slice prefix)
 {
     slice key = prefix;
 
-    for (int i = 0; i < LEASES_LOOKED_AT && !on_worker(); i++) {
-        struct range_lease lease;
-        uint64_t           leader;
-
-        if (local_find(kv->store, key, &lease, &leader) != RANGE_HERE)
-            return false;
-        if (!slice_starts_with(lease.end, prefix))
+    for (int i = 0; i < LEASES_LOOKED_AT && find_lease_end(kv, key, &key); i++) {
+        if (!slice_starts_with(key, prefix))
             return true;
-        key = lease.end;
     }
     return false;
 }

@@ -259,9 +259,9 @@ static void request(struct kv_txn *t, env_fn *fn, void *args, struct arena **res
 
 /* ---- the fast path ---- */
 
-bool dispatch_leads_key(const struct kv *kv, slice key)
+const slice *dispatch_lease_end(const struct kv *kv, slice key)
 {
-    return own_worker(kv) != NULL && fast_leads(own_worker(kv), key);
+    return own_worker(kv) != NULL ? fast_lease_end(own_worker(kv), key) : NULL;
 }
 
 bool dispatch_scan_here(struct kv *kv, const struct kv_read *read, struct kv_scan *scan)

@@ -65,12 +65,12 @@ bool MAY_YIELD dispatch_scan_here(struct kv *kv, const struct kv_read *read, str
 struct kv_traffic dispatch_traffic(const struct kv_txn *t);
 struct first_key  dispatch_first_key_at(const struct kv_txn *t, uint64_t node);
 
-bool   dispatch_leads_key(const struct kv *kv, slice key);
-bool   dispatch_keeps_waiting(const struct kv *kv, const struct kv_txn *t);
-void   dispatch_locks_held_at(struct kv *kv, struct kv_txn *const *txns, size_t count,
-                              uint64_t *held_us);
-status dispatch_confirm_each(struct kv *kv, struct kv_txn *const *txns, size_t count,
-                             enum kv_certainty certainty, size_t *failed);
+const slice *dispatch_lease_end(const struct kv *kv, slice key); /* as fast_lease_end() */
+bool         dispatch_keeps_waiting(const struct kv *kv, const struct kv_txn *t);
+void         dispatch_locks_held_at(struct kv *kv, struct kv_txn *const *txns, size_t count,
+                                    uint64_t *held_us);
+status       dispatch_confirm_each(struct kv *kv, struct kv_txn *const *txns, size_t count,
+                                   enum kv_certainty certainty, size_t *failed);
 void   dispatch_mark_global(struct kv *kv, struct kv_txn *t, uint64_t storage_id, bool is_global);
 void   dispatch_save_observed(const struct kv_txn *t, struct buf *out);
 void   dispatch_restore_observed(struct kv_txn *t, slice saved);

@@ -111,7 +111,7 @@ static void MAY_YIELD fetch_rows(struct served *s, const struct kv_read *read,
             st_clear(st);
             return;
         }
-        if (moved && s->worker != NULL && fast_leads(s->worker, key)) {
+        if (moved && s->worker != NULL && fast_lease_end(s->worker, key) != NULL) {
             s->answer->moved = true;
             return;
         }

@@ -150,7 +150,7 @@ static status get_from_txn(struct large_source *source, struct large_read *reads
 {
     struct txn *txn = CONTAINER_OF(source, struct large_txn_source, source)->txn;
 
-    if (count > 1 && txn_is_remote_prefix(txn, key_group(reads[0].key))) {
+    if (count > 1 && txn_reads_remote_prefix(txn, key_group(reads[0].key))) {
         txn_expect_list(txn);
         for (size_t i = 0; i < count; i++)
             txn_expect_get(txn, reads[i].key);

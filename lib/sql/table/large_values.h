@@ -85,7 +85,7 @@ struct large_txn_source {
 };
 struct large_txn_source large_source_of_txn(struct txn *txn);
 
-/* The same for a row that was current at `ts`. The caller keeps that time readable. */
+/* large_values_fetch() for a row that was current at `ts`. The caller keeps that time readable. */
 status MAY_YIELD large_values_fetch_as_of(const struct table_layout *l, struct txn_system *txns,
                                           hlc_ts ts, struct arena *a, const bool *wanted,
                                           const struct table_row *row) MUST_CHECK;

@@ -14,6 +14,15 @@ bool table_is_remote(struct table *t)
     return t->is_far;
 }
 
+bool table_reads_are_remote(struct table *t, const struct index_layout *ix)
+{
+    const struct index_layout *primary = t->layout->indexes;
+
+    return table_is_remote(t) &&
+           (txn_reads_remote_prefix(t->txn, ix->prefix) ||
+            (ix != primary && txn_reads_remote_prefix(t->txn, primary->prefix)));
+}
+
 /* ---- keys and spans ---- */
 
 static slice whole_key(struct buf *out, const struct index_layout *ix, slice key)

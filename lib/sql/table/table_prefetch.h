@@ -13,6 +13,8 @@ enum { EXPECTED_ROWS_MAX = 1024 }; /* in one list */
 /* Whether another node was recently seen to have the lease for a part of the table or its
  * indexes. */
 bool table_is_remote(struct table *t);
+/* The same for plain reads of this index and of the rows. It can change with each read. */
+bool table_reads_are_remote(struct table *t, const struct index_layout *ix);
 
 /* `key` lacks the index prefix, like the key of a row. */
 void table_expect_get(struct table *t, const struct index_layout *ix, slice key);

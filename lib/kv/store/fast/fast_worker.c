@@ -86,10 +86,13 @@ void fast_on_view(void *ctx, slice data)
     worker->view->view = notified_pointer(data);
 }
 
-bool fast_leads(const struct fast_worker *worker, slice key)
+const slice *fast_lease_end(const struct fast_worker *worker, slice key)
 {
-    return worker->view != NULL &&
-           worker_lease_at(&worker->view->view->leases[WORKER_LEASE_RANGE], key) != NULL;
+    const struct worker_lease *lease =
+        worker->view != NULL ? worker_lease_at(&worker->view->view->leases[WORKER_LEASE_RANGE], key)
+                             : NULL;
+
+    return lease != NULL ? &lease->span.end : NULL;
 }
 
 /* One request on the view. */

@@ -132,7 +132,7 @@ static status next_of_table(struct nearest_scan *s, slice *key, slice *value)
 
 static void expect_rows(struct nearest_scan *s, struct txn *txn)
 {
-    if (s->at < s->expected || !table_is_remote(s->table))
+    if (s->at < s->expected || !table_reads_are_remote(s->table, s->search.index))
         return;
     txn_expect_list(txn);
     for (s->expected = s->at; s->expected < MIN(s->search.count, s->at + EXPECTED_ROWS_MAX);

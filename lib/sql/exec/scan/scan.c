@@ -16,7 +16,8 @@
 
 enum {
     EXPECTED_SCANS_MAX = 256,
-    WALK_STEPS = 8, /* entries that a walk steps over before it seeks */
+    LOCAL_READS = 16, /* before a scan checks again whether batches would help */
+    WALK_STEPS = 8,   /* entries that a walk steps over before it seeks */
 };
 
 static status scan_next_vectors(struct op *op, const struct vector_batch **vectors,
@@ -225,6 +226,10 @@ static status look_ahead(struct scan_op *o, size_t position)
     if ((count == 1 && o->lock.strength == LOCK_NONE) || reads_nothing(o) ||
         !table_is_remote(o->table))
         return STATUS_OK;
+    if (o->lock.strength == LOCK_NONE && !table_reads_are_remote(o->table, o->index)) {
+        o->spans_expected = MIN(o->spans_expected, (size_t)LOCAL_READS);
+        return STATUS_OK;
+    }
     txn_expect_list(o->txn);
     TRY_RETURN(expect_reads(o, position, count, false));
     if (!fetches_rows(o))
@@ -272,8 +277,8 @@ static void look_ahead_of_entry(struct scan_op *o, slice key, slice value)
     }
     if (!txn_cursor_preview(o->cursor, 0, &next))
         return;
-    if (!table_is_remote(o->table)) {
-        o->rows_expected = EXPECTED_ROWS_MAX;
+    if (!table_reads_are_remote(o->table, o->index)) {
+        o->rows_expected = LOCAL_READS;
         return;
     }
     txn_expect_list(o->txn);
@@ -314,8 +319,8 @@ bool scan_can_expect(struct op *op)
 {
     const struct plan_scan *s = &op->node->scan;
 
-    if (!table_is_remote(((struct scan_op *)op)->table) || op->node->child_count > 0 ||
-        s->bound_count == 0 || index_is_inverted(s->index->desc))
+    if (!table_reads_are_remote(((struct scan_op *)op)->table, s->index) ||
+        op->node->child_count > 0 || s->bound_count == 0 || index_is_inverted(s->index->desc))
         return false;
     for (size_t i = 0; i < s->bound_count + s->prunes; i++) {
         for (size_t k = 0; k < s->bounds[i].value_count; k++) {
@@ -698,7 +703,7 @@ static status search_batch(struct scan_op *o, size_t *count)
         keys[found] = arena_copy(o->op.rows, keys[found]);
     if (st != STATUS_NO_DATA)
         TRY_RETURN(st);
-    if (found > 1 && o->op.node->scan.reads_row && table_is_remote(o->table)) {
+    if (found > 1 && o->op.node->scan.reads_row && table_reads_are_remote(o->table, o->index)) {
         txn_expect_list(o->txn);
         for (size_t i = 0; i < found; i++)
             table_expect_get(o->table, o->index, keys[i]);

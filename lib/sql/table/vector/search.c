@@ -360,12 +360,12 @@ static status search_with(struct search *s, size_t nearest, size_t candidates, s
     status                 st;
 
     ASSERT(nearest <= candidates);
-    s->is_remote = table_is_remote(s->table);
+    s->is_remote = table_reads_are_remote(s->table, r->index);
     txn_begin_unvalidated(s->table->txn, &reads);
     st = find_candidates(s, nearest, candidates);
     txn_end_unvalidated(s->table->txn, &reads);
     TRY_RETURN(st);
-    s->is_remote = table_is_remote(s->table);
+    s->is_remote = table_reads_are_remote(s->table, r->index);
     hmap_init(&read, arena_heap(a));
     st = rank_rows(s, &read, &best);
     hmap_deinit(&read);
