@@ -32,7 +32,7 @@ void copy_reader_feed(struct copy_reader *r, slice chunk)
     buf_append_slice(&r->pending, chunk);
 }
 
-/* ---- searching, eight bytes at a time ---- */
+/* ---- searching, many bytes at a time ---- */
 
 /* The top bit of each byte of `word` that equals `c`. */
 static ALWAYS_INLINE uint64_t matches(uint64_t word, char c)
@@ -45,18 +45,25 @@ static ALWAYS_INLINE uint64_t matches(uint64_t word, char c)
 /* The first position from `at` on that has one of the bytes, or the size of `s`. */
 static ALWAYS_INLINE size_t find_any(slice s, size_t at, const char *bytes, size_t count)
 {
-    for (; at + 8 <= s.size; at += 8) {
-        uint64_t word = get_u64le(s.data + at), found = 0;
+    signed char __attribute__((vector_size(16))) chunk, found;
 
-        for (size_t i = 0; i < count; i++)
-            found |= matches(word, bytes[i]);
-        if (found != 0)
-            return at + (size_t)__builtin_ctzll(found) / 8;
+    for (; at + sizeof chunk <= s.size; at += sizeof chunk) {
+        uint64_t halves[2];
+
+        memcpy(&chunk, s.data + at, sizeof chunk);
+        found = chunk == (signed char)bytes[0];
+#pragma GCC unroll 4
+        for (size_t i = 1; i < count; i++)
+            found |= chunk == (signed char)bytes[i];
+        halves[0] = get_u64le((const char *)&found);
+        halves[1] = get_u64le((const char *)&found + 8);
+        if ((halves[0] | halves[1]) != 0)
+            return at + (size_t)(halves[0] != 0 ? __builtin_ctzll(halves[0])
+                                                : 64 + __builtin_ctzll(halves[1])) /
+                            8;
     }
-    for (; at < s.size; at++)
-        for (size_t i = 0; i < count; i++)
-            if (s.data[at] == bytes[i])
-                return at;
+    while (at < s.size && memchr(bytes, s.data[at], count) == NULL)
+        at++;
     return at;
 }
 

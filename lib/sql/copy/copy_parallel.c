@@ -27,7 +27,8 @@ enum {
     FIELDS_MAX = 16384,
     TEXT_SIZE = 128 << 10,
     VALUES_SIZE_MAX = 1 << 20,
-    FORCED_LINES = 3, /* per chunk, with force_parallel_mode */
+    TEXT_AHEAD = 2048, /* bytes that are prefetched */
+    FORCED_LINES = 3,  /* per chunk, with force_parallel_mode */
 };
 
 enum chunk_state { CHUNK_IDLE, CHUNK_OFFERED, CHUNK_PARSING, CHUNK_PARSED };
@@ -41,8 +42,9 @@ struct chunk {
     struct arena         *arena; /* the values' bytes; from malloc, which any thread may use */
     size_t                count, parsed_count, text_size;
     struct chunk_line {
-        uint64_t number;
-        uint32_t start, size;
+        uint64_t    number;
+        uint32_t    start, size;
+        const char *bytes; /* where `arena` stood before the line was parsed */
     } lines[LINES_MAX];
     datum values[FIELDS_MAX];
     bool  nulls[FIELDS_MAX];
@@ -94,15 +96,16 @@ bool copy_parallel_parses(const struct type *t)
 static status parse_line(const struct copy_parallel *p, struct sql_context *c, struct chunk *k,
                          struct arena *scratch)
 {
-    const struct copy       *copy = p->copy;
-    const struct chunk_line *line = &k->lines[k->parsed_count];
-    slice                    text = slice_make(k->text + line->start, line->size);
-    datum                   *values = k->values + k->parsed_count * copy->column_count;
-    bool                    *nulls = k->nulls + k->parsed_count * copy->column_count;
-    struct copy_field       *fields;
-    size_t                   count;
+    const struct copy *copy = p->copy;
+    struct chunk_line *line = &k->lines[k->parsed_count];
+    slice              text = slice_make(k->text + line->start, line->size);
+    datum             *values = k->values + k->parsed_count * copy->column_count;
+    bool              *nulls = k->nulls + k->parsed_count * copy->column_count;
+    struct copy_field *fields;
+    size_t             count;
 
     arena_reset(scratch);
+    line->bytes = arena_alloc(k->arena, 0);
     TRY_RETURN(string_check(text));
     TRY_RETURN(copy_split(&copy->options, scratch, text, &fields, &count));
     if (count != copy->column_count)
@@ -338,7 +341,11 @@ bool copy_parallel_add(struct copy_parallel *p, slice line, uint64_t number)
         offer_chunks(p);
         k = chunk_at(p, p->full_count);
     }
-    k->lines[k->count++] = (struct chunk_line){number, (uint32_t)k->text_size, (uint32_t)line.size};
+    for (size_t at = k->text_size + TEXT_AHEAD;
+         at < MIN(k->text_size + TEXT_AHEAD + line.size, (size_t)TEXT_SIZE); at += CACHE_LINE_SIZE)
+        PREFETCH_WRITE(k->text + at);
+    k->lines[k->count++] =
+        (struct chunk_line){number, (uint32_t)k->text_size, (uint32_t)line.size, NULL};
     if (line.size > 0)
         memcpy(k->text + k->text_size, line.data, line.size);
     k->text_size += line.size;
@@ -393,6 +400,17 @@ static bool has_same_settings(const struct copy_parallel *p)
            now->time_zone == p->settings.time_zone;
 }
 
+/* The values are in the cache of another core. Their bytes are rarely longer than their line. */
+static void prefetch_values(const struct chunk *k, size_t position, size_t column_count)
+{
+    const struct chunk_line *line = &k->lines[position];
+
+    for (size_t at = 0; at < column_count * sizeof(datum); at += CACHE_LINE_SIZE)
+        PREFETCH((const char *)(k->values + position * column_count) + at);
+    for (size_t at = 0; at < MIN(line->size, (size_t)TEXT_AHEAD); at += CACHE_LINE_SIZE)
+        PREFETCH((const char *)((uintptr_t)line->bytes + at));
+}
+
 void copy_parallel_take(struct copy_parallel *p, struct parsed_line *out)
 {
     const struct chunk      *k;
@@ -411,6 +429,7 @@ void copy_parallel_take(struct copy_parallel *p, struct parsed_line *out)
         out->values = k->values + p->taken * p->copy->column_count;
         out->nulls = k->nulls + p->taken * p->copy->column_count;
     }
-    p->taken++;
+    if (++p->taken < k->parsed_count)
+        prefetch_values(k, p->taken, p->copy->column_count);
     p->line_count--;
 }

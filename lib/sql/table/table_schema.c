@@ -259,27 +259,21 @@ static status open_load(const struct filling *f, size_t index, struct txn_load *
 }
 
 /* Among equal keys the last is loaded. If they violate uniqueness, the result is NO_DATA, and
-   *value is the value of one of them. */
+ * *value is the value of one of them. */
 static status load_batch(const struct filling *f, const struct entry_batch *b,
                          struct txn_load *load, slice *value)
 {
-    slice key, next_key, next_value;
+    for (size_t i = 0; i < b->count; i++) {
+        slice key, next_key = SLICE_EMPTY, next_value;
+        bool  is_unique = i + 1 < b->count && entry_batch_get(b, i + 1, &next_key, &next_value);
 
-    (void)entry_batch_get(b, 0, &key, value);
-    for (size_t i = 1; i <= b->count; i++) {
-        bool is_unique = i < b->count && entry_batch_get(b, i, &next_key, &next_value);
-
-        if (i == b->count || !slice_eq(key, next_key)) {
+        (void)entry_batch_get(b, i, &key, value);
+        if (!slice_eq(key, next_key)) {
             TRY_RETURN(txn_check_write(f->to->txn, key, *value));
             TRY_RETURN(txn_load_add(load, key, *value));
-            is_unique = false;
-        }
-        if (i == b->count)
-            break;
-        key = next_key;
-        *value = next_value;
-        if (is_unique && f->copy == NULL)
+        } else if (is_unique && f->copy == NULL) {
             return STATUS_NO_DATA;
+        }
         if (i % ROWS_PER_TURN == 0)
             TRY_RETURN(sql_maybe_yield(f->to->c));
     }

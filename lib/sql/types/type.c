@@ -267,32 +267,29 @@ status type_receive_size(slice bytes, size_t size)
 
 bool type_parse_int64(slice text, int64_t *out, bool *overflow)
 {
-    int64_t v = 0;
-    bool    negative = false;
+    enum { SAFE_DIGITS = 18 };
+    uint64_t v = 0;
+    bool     negative = false;
 
     *overflow = false;
-    text = ascii_trim(text);
-    if (text.size > 0 && (text.data[0] == '-' || text.data[0] == '+')) {
-        negative = text.data[0] == '-';
-        text = slice_from(text, 1);
+    if (UNLIKELY(text.size == 0 || !ascii_is_digit(text.data[0]) ||
+                 !ascii_is_digit(text.data[text.size - 1]))) {
+        text = ascii_trim(text);
+        negative = text.size > 0 && text.data[0] == '-';
+        text = slice_from(text, negative || (text.size > 0 && text.data[0] == '+'));
     }
-    if (text.size == 0)
-        return false;
     for (size_t i = 0; i < text.size; i++) {
-        int digit = text.data[i] - '0';
+        unsigned digit = (unsigned)(uint8_t)text.data[i] - '0';
 
-        if (digit < 0 || digit > 9)
+        if (digit > 9)
             return false;
-        /* Accumulate as a negative number, because the negative range is larger by one. */
-        if (!*overflow &&
-            (__builtin_mul_overflow(v, 10, &v) || __builtin_sub_overflow(v, digit, &v)))
-            *overflow = true;
+        if (UNLIKELY(i >= SAFE_DIGITS)) /* the negative range is larger by one */
+            *overflow |= v > ((uint64_t)INT64_MAX + negative - digit) / 10;
+        v = 10 * v + digit;
     }
-    if (*overflow || (!negative && v == INT64_MIN)) {
-        *overflow = true;
+    if (text.size == 0 || *overflow)
         return false;
-    }
-    *out = negative ? v : -v;
+    *out = (int64_t)(negative ? 0 - v : v);
     return true;
 }
 

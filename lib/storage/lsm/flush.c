@@ -75,7 +75,7 @@ struct table_options table_file_options(const struct table_file *f)
                                   .key = f->key};
 }
 
-status table_file_write(struct table_file *f, struct buf *bytes)
+static status write_bytes(struct table_file *f, struct buf *bytes)
 {
     status st;
 
@@ -88,6 +88,39 @@ status table_file_write(struct table_file *f, struct buf *bytes)
     env_file_write_back(f->file, f->offset, bytes->size, ENV_POOL_WRITE);
     f->offset += bytes->size;
     buf_reset(bytes);
+    return STATUS_OK;
+}
+
+static void write_main(UNUSED struct env *env, void *file)
+{
+    struct table_file *f = file;
+
+    f->write_status = write_bytes(f, &f->behind);
+}
+
+static status await_write(struct table_file *f)
+{
+    if (f->write_fiber != NULL)
+        fiber_join(f->write_fiber);
+    f->write_fiber = NULL;
+    return st_ok(f->write_status) ? STATUS_OK : status_copy(f->write_status);
+}
+
+status table_file_write(struct table_file *f, struct buf *bytes)
+{
+    TRY_RETURN(await_write(f));
+    return write_bytes(f, bytes);
+}
+
+status table_file_write_behind(struct table_file *f, struct buf *bytes)
+{
+    struct buf full = *bytes;
+
+    TRY_RETURN(await_write(f));
+    TRY_RETURN(env_spawn_service(f->lsm->base.env, "table write", write_main, f, &f->write_fiber));
+    *bytes = f->behind;
+    f->behind = full;
+    env_yield(f->lsm->base.env); /* lets the write start */
     return STATUS_OK;
 }
 
@@ -112,6 +145,8 @@ status table_file_use_ephemeral_key(struct table_file *f)
 
 void table_file_close(struct table_file *f)
 {
+    ASSERT(f->write_fiber == NULL && st_ok(f->write_status));
+    buf_deinit(&f->behind);
     env_file_close(f->file);
     cipher_free(f->cipher);
     heap_free(f->path);
@@ -122,6 +157,9 @@ void table_file_abandon(struct table_file *f)
 {
     if (f->path == NULL)
         return;
+    st_clear(await_write(f));
+    st_clear(f->write_status);
+    buf_deinit(&f->behind);
     env_file_close(f->file);
     lsm_unlink_table(f->lsm, f->number, ENV_INLINE);
     cipher_free(f->cipher);

@@ -31,10 +31,6 @@ struct lsm_builder {
     uint64_t              table_size;
     struct lsm_ingestion  ingestion;   /* the finished tables, by key */
     bool                  is_finished; /* the last table is finished */
-    /* Output that is being written while the next is built. */
-    struct buf            behind;      /* from malloc */
-    struct fiber         *write_fiber; /* NULL: none is left to join */
-    status                write_status;
 };
 
 static struct lsm_builder *builder_of(struct engine_builder *b)
@@ -47,7 +43,7 @@ static struct lsm_builder *builder_of(struct engine_builder *b)
 static void free_writer(struct heap_foreign *f)
 {
     table_writer_free(CONTAINER_OF(f, struct lsm_builder, foreign)->writer);
-    buf_deinit(&CONTAINER_OF(f, struct lsm_builder, foreign)->behind);
+    buf_deinit(&CONTAINER_OF(f, struct lsm_builder, foreign)->file.behind);
 }
 
 static status begin_table(struct lsm_builder *b)
@@ -76,40 +72,6 @@ static void add_clears(struct lsm_builder *b, slice cut)
     }
 }
 
-static void write_main(struct env *env, void *builder)
-{
-    struct lsm_builder *b = builder;
-
-    (void)env;
-    b->write_status = table_file_write(&b->file, &b->behind);
-}
-
-static status await_write(struct lsm_builder *b)
-{
-    if (b->write_fiber != NULL)
-        fiber_join(b->write_fiber);
-    b->write_fiber = NULL;
-    return st_ok(b->write_status) ? STATUS_OK : status_copy(b->write_status);
-}
-
-static status write_behind(struct lsm_builder *b)
-{
-    struct buf full = *table_writer_output(b->writer);
-
-    TRY_RETURN(await_write(b));
-    TRY_RETURN(env_spawn_service(b->lsm->base.env, "table write", write_main, b, &b->write_fiber));
-    *table_writer_output(b->writer) = b->behind;
-    b->behind = full;
-    env_yield(b->lsm->base.env); /* lets the write start */
-    return STATUS_OK;
-}
-
-static status write_output(struct lsm_builder *b)
-{
-    TRY_RETURN(await_write(b));
-    return table_file_write(&b->file, table_writer_output(b->writer));
-}
-
 static status note_table(struct lsm_builder *b, const struct table_properties *p)
 {
     struct table_meta meta = lsm_meta_of(&b->file, 0, p);
@@ -131,7 +93,7 @@ static status end_table(struct lsm_builder *b, slice cut)
         st = STATUS_OK;
     } else {
         table_writer_finish(b->writer, &p);
-        TRY(st, write_output(b), out);
+        TRY(st, table_file_write(&b->file, table_writer_output(b->writer)), out);
         p.file_size = b->file.offset;
         TRY(st, note_table(b, &p), out);
         st = table_file_finish(&b->file);
@@ -201,7 +163,7 @@ static status add(struct engine_builder *base, const struct builder_entry *entry
     if (table_writer_output(b->writer)->size <=
         MIN((uint64_t)OUTPUT_SIZE, b->table_size / OUTPUTS_MIN))
         return STATUS_OK;
-    return write_behind(b);
+    return table_file_write_behind(&b->file, table_writer_output(b->writer));
 }
 
 /* Finishes the last table, which may have only range tombstones, and syncs the directory. */
@@ -526,8 +488,6 @@ static void close(struct engine_builder *base)
 {
     struct lsm_builder *b = builder_of(base);
 
-    st_clear(await_write(b));
-    st_clear(b->write_status);
     table_file_abandon(&b->file);
     heap_foreign_close(&b->foreign);
     for (size_t i = 0; i < b->ingestion.table_count; i++) {

@@ -403,6 +403,11 @@ struct table_file {
     struct env_file *file;
     uint64_t         offset;
     enum table_use   use;
+    /* Output that is being written while the next is built. If the node may be destroyed first, the
+     * owner's heap_foreign frees it. */
+    struct buf       behind;      /* from malloc */
+    struct fiber    *write_fiber; /* NULL: none is left to join */
+    status           write_status;
 };
 
 /* A table that may use the ballast must be written between durable_begin_ballast_use() and
@@ -418,6 +423,9 @@ uint32_t             lsm_column_rows_least(const struct lsm *l);
 struct table_options table_file_options(const struct table_file *f);
 /* Writes and empties *bytes. */
 status MAY_YIELD     table_file_write(struct table_file *f, struct buf *bytes) MUST_CHECK;
+/* The same in the background. The next write reports its error, and the last one must be a
+ * table_file_write(). Until then, *f must not move, and table_file_abandon() may yield. */
+status MAY_YIELD     table_file_write_behind(struct table_file *f, struct buf *bytes) MUST_CHECK;
 /* Syncs and closes the file. The caller must still sync the directory. */
 status MAY_YIELD     table_file_finish(struct table_file *f) MUST_CHECK;
 /* Closes the file without a sync. It must be synced before a manifest references it. */

@@ -145,6 +145,7 @@ static void free_writer(struct heap_foreign *f)
 
     table_writer_free(w->writer);
     buf_deinit(&w->last);
+    buf_deinit(&w->file.behind);
 }
 
 static void write_entry(struct engine_run_writer *w)
@@ -235,7 +236,8 @@ static status write_entries(struct engine_run_writer *w, engine_run_fn *next, vo
             env_offload(w->runs->lsm->base.env, ENV_POOL_CPU, writing_step, w);
         else
             writing_step(w);
-        st = table_file_write(&w->file, table_writer_output(w->writer));
+        st = (w->is_finished ? table_file_write
+                             : table_file_write_behind)(&w->file, table_writer_output(w->writer));
         w->is_finished &= st_ok(st);
         TRY_RETURN(st);
         if (w->is_finished)

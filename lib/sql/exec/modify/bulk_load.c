@@ -473,10 +473,20 @@ status bulk_load_prepare(struct bulk_load *l, struct write_target *target,
     return table_claim_row_ids(t->table, ROW_IDS_CLAIMED, is_ready);
 }
 
+/* Row ids ascend, so no later entry falls between these, and tapes would only copy them. */
+static bool is_finished_run(const struct bulk_load *l)
+{
+    const struct load_table   *t = l->tables[0];
+    const struct table_layout *layout = table_layout_of(t->table);
+
+    return l->table_count == 1 && layout->desc->has_row_id && layout->index_count == 1 &&
+           KNOB_REACHED(l->size / 4, LOAD_DIRECT_SIZE_MIN);
+}
+
 /* A load must not fail at temp_file_limit, which PostgreSQL does not apply to inserts. */
 static status free_memory(struct bulk_load *l)
 {
-    bool   may_spill = l->c->temp.dir != NULL && l->c->temp.size_max == 0;
+    bool   may_spill = l->c->temp.dir != NULL && l->c->temp.size_max == 0 && !is_finished_run(l);
     status st =
         may_spill && !KNOB_REACHED(l->spill_count, LOAD_SPILLS_MAX) ? spill_batches(l) : flush(l);
 

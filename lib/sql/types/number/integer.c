@@ -99,25 +99,6 @@ static bool fits(int64_t v, const struct type *t)
     }
 }
 
-/* Most integers are a few digits, which cannot overflow. */
-static inline bool parse_digits(slice text, int64_t *out)
-{
-    enum { DIGITS_MAX = 18 };
-    int64_t v = 0;
-
-    if (text.size == 0 || text.size > DIGITS_MAX)
-        return false;
-    for (size_t i = 0; i < text.size; i++) {
-        unsigned digit = (unsigned)(uint8_t)text.data[i] - '0';
-
-        if (digit > 9)
-            return false;
-        v = 10 * v + digit;
-    }
-    *out = v;
-    return true;
-}
-
 status integer_input(struct sql_context *c, struct arena *a, const struct type *t, slice text,
                      int32_t typmod, datum *out)
 {
@@ -125,7 +106,7 @@ status integer_input(struct sql_context *c, struct arena *a, const struct type *
     slice plain;
 
     (void)typmod;
-    if (!parse_digits(text, &out->i) && !type_parse_int64(text, &out->i, &overflow) &&
+    if (!type_parse_int64(text, &out->i, &overflow) &&
         !(dialect_reads(c, SINCE_17_NUMBER_INPUT) && number_in_decimal(a, text, &plain) &&
           type_parse_int64(plain, &out->i, &overflow)))
         return overflow ? type_range_error(t, text) : type_syntax_error(t, text);
