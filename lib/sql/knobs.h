@@ -44,6 +44,9 @@
     X(SCAN_COMBINATIONS_MAX, 1024, 1, 8)                                                           \
     /* From this OFFSET on, a query finds the keys of its page before it fetches the rows. */      \
     X(LATE_FETCH_OFFSET_MIN, 2048, 1, 4)                                                           \
+    /* So does one with this many targets, if its table has many rows for each of the page. */     \
+    X(LATE_FETCH_TARGETS_MIN, 24, 2, 4)                                                            \
+    X(LATE_FETCH_ROWS_PER_LOOKUP, 512, 1, 4)                                                       \
     /* Fetching this share of a cached table's rows takes about as long as scanning the table. */  \
     X(SKEWED_ROWS_PERCENT, 25, 1, 10)                                                              \
     /* Ordered inputs that a Merge Append merges. It keeps a batch of each. */                     \
@@ -60,12 +63,16 @@
     X(DICTIONARY_SIZE_MAX, 64 << 10, 16, 1024)                                                     \
     /* A column of a hash table with more distinct strings has no dictionary. */                   \
     X(STORE_CODES_MAX, 4096, 1, 64)                                                                \
+    /* Nor has one with a longer string. */                                                        \
+    X(STORE_CODED_SIZE_MAX, 256, 1, 16)                                                            \
     /* The unit in which the rows of a scrollable or held cursor spill. */                         \
     X(CURSOR_PAGE_SIZE, 128 << 10, 256, 8192)                                                      \
     /* The unit in which the rows of a window spill. */                                            \
     X(ROW_STORE_PAGE_SIZE, 15 << 10, 128, 2048)                                                    \
     /* A batch of this size may find its groups in an array. */                                    \
     X(GROUP_ARRAY_ROWS_MIN, 16, 1, 4)                                                              \
+    /* The entries of that array, at most. */                                                      \
+    X(GROUP_ARRAY_SIZE_MAX, 1 << 18, 4, 256)                                                       \
     /* Rows per group for which a batch is partitioned before it is aggregated. */                 \
     X(GROUP_PARTITION_ROWS_MIN, 16, 1, 2)                                                          \
     /* Grouping sets that are computed from one another, at most. Each has its own batches. */     \

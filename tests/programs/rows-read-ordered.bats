@@ -128,6 +128,17 @@ blocks_read() { q "${2:-}; explain (analyze, buffers, format json) $1" | jq '.[0
         "prepare page (int, int, int) as select * from orders where shop > \$1 or (shop = \$2 and id > \$3) order by shop, id limit 20"
 }
 
+@test "a page of wide rows is sorted without its other columns, with any key or none" {
+    local key
+    start_node
+    for key in 'primary key (id)' 'primary key (name)' 'check (true)'; do
+        q "drop table if exists wide; create table wide (id int, name text, n int, $(printf 'c%d int, ' {1..30}) $key);
+           insert into wide select i, i, i * 7919 % 6007 from generate_series(1, 6000) i; analyze"
+        [[ $(q 'explain select * from wide order by n limit 5') == *'Nested Loop'*Limit*Sort*'Seq Scan on wide'* ]]
+        [[ $(q 'explain select * from wide order by n limit 500') != *'Nested Loop'* ]]
+    done
+}
+
 # 5,000 rows have 260 blocks, and their index entries have about 15.
 @test "OFFSET does not fetch the rows that it skips, unless a target can fail" {
     shop

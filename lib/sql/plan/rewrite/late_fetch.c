@@ -1,11 +1,12 @@
-/* Late fetch, also known as a deferred join. With a large OFFSET or large values, a subquery finds
- * the primary keys of the page, and only their rows are fetched:
+/* Late fetch, also known as a deferred join. With a large OFFSET, large values or wide rows, a subquery finds
+ * the keys of the page, and only their rows are fetched:
  *
  *     SELECT t.* FROM t WHERE c ORDER BY k OFFSET 50000 LIMIT 20
  *     SELECT t.* FROM (SELECT id FROM t WHERE c ORDER BY k OFFSET 50000 LIMIT 20) page
  *       JOIN t USING (id) ORDER BY k
  *
  * The skipped rows are then scanned, joined and sorted without their other columns. */
+#include "sql/bind/system_column.h"
 #include "sql/knobs.h"
 #include "sql/plan/demand.h"
 #include "sql/plan/planner_internal.h"
@@ -32,26 +33,38 @@ static int64_t known_count(struct level *lv, struct expr *e)
     return e != NULL && known_value(lv, e, &value, &is_null, &varies) && !is_null ? value.i : -1;
 }
 
-/* Add the columns of the table's primary key. False: they may not identify a row by their plain
- * equality. The children of a table may repeat its key, but partitions may not. */
+/* Whether plain equalities of the primary key's columns identify a row. */
+static bool has_plain_key(const struct table_desc *t)
+{
+    if (!t->indexes[0].primary || t->indexes[0].is_incomplete || t->has_row_id)
+        return false;
+    for (size_t i = 0; i < t->indexes[0].part_count; i++) {
+        uint32_t type = t->columns[t->indexes[0].parts[i].column - 1].type;
+
+        if (integer_equality(type, type) == NULL && type != OID_UUID && type != OID_DATE &&
+            type != OID_TIMESTAMP && type != OID_TIMESTAMPTZ)
+            return false;
+    }
+    return t->indexes[0].part_count > 0;
+}
+
+/* Add the columns of the table's primary key, or else its ctid. The children of a table may repeat
+ * its key, but partitions may not. */
 static bool add_table_key(struct level *lv, int table, struct exprs *keys)
 {
+    struct arena            *a = lv->p->a;
     const struct table_ref  *ref = lv->q->tables[table];
     const struct table_desc *t = ref->table;
 
     if (ref->kind != TABLE_REF_RELATION || t->virtual_table != NULL || ref->function != NULL ||
-        ref->visible != NULL || ref->barrier_count > 0 ||
-        (ref->has_members && !table_is_partitioned(t)) || t->index_count == 0 ||
-        !t->indexes[0].primary || t->indexes[0].is_incomplete || t->indexes[0].part_count == 0)
+        ref->visible != NULL || ref->barrier_count > 0 || t->index_count == 0 ||
+        (ref->has_members && !(table_is_partitioned(t) && has_plain_key(t))))
         return false;
-    for (size_t i = 0; i < t->indexes[0].part_count; i++) {
-        struct expr *e = expr_column(lv->p->a, ref, table, t->indexes[0].parts[i].column);
-
-        if (integer_equality(e->type, e->type) == NULL && e->type != OID_UUID &&
-            e->type != OID_DATE && e->type != OID_TIMESTAMP && e->type != OID_TIMESTAMPTZ)
-            return false;
-        exprs_add(lv->p->a, keys, e);
-    }
+    if (!has_plain_key(t))
+        exprs_add(a, keys,
+                  ctid_without_version(a, ref, expr_column(a, ref, table, ROW_KEY_COLUMN)));
+    for (size_t i = 0; has_plain_key(t) && i < t->indexes[0].part_count; i++)
+        exprs_add(a, keys, expr_column(a, ref, table, t->indexes[0].parts[i].column));
     return true;
 }
 
@@ -117,12 +130,33 @@ static bool sorts_large_values(struct level *lv)
     return false;
 }
 
+static bool lacks_index(struct expr **column, void *query)
+{
+    return !has_index_on(query, *column);
+}
+
+/* A full scan would load all column chunks of each row group in which a row passes. */
+static bool sorts_wide_table(struct level *lv)
+{
+    struct query                  *q = lv->q;
+    const struct table_statistics *s;
+
+    if (!KNOB_REACHED(q->target_count, LATE_FETCH_TARGETS_MIN) || q->from->kind != FROM_TABLE ||
+        q->tables[q->from->table]->kind != TABLE_REF_RELATION ||
+        has_index_on(q, q->targets[q->sort[0].target].expr) ||
+        !expr_walk_columns(&q->where, lacks_index, q))
+        return false;
+    s = catalog_statistics(lv->p->c->catalog, q->tables[q->from->table]->table->oid);
+    return s != NULL && KNOB_REACHED((size_t)(s->rows / (double)MAX(known_count(lv, q->limit), 1)),
+                                     LATE_FETCH_ROWS_PER_LOOKUP);
+}
+
 static bool drops_costly_rows(struct level *lv)
 {
     int64_t offset = known_count(lv, lv->q->offset), limit;
 
     if ((offset <= 0 || !KNOB_REACHED((size_t)offset, LATE_FETCH_OFFSET_MIN)) &&
-        !sorts_large_values(lv))
+        !sorts_large_values(lv) && !sorts_wide_table(lv))
         return false;
     limit = known_count(lv, lv->q->limit);
     return limit > 0 && limit <= PAGE_ROWS_MAX;
@@ -188,9 +222,11 @@ void fetch_page_late(struct level *lv)
     q->from = from_with(a, NULL, page);
     for (size_t i = 0; i < keys.count; i++) {
         struct expr *found = expr_column(a, q->tables[page], page, (int16_t)(i + 1));
+        int          table = keys.items[i]->kind == EXPR_COLUMN ? keys.items[i]->column.table
+                                                                : ctid_table(keys.items[i]);
 
-        if (!from_has_table(q->from, keys.items[i]->column.table))
-            q->from = from_with(a, q->from, keys.items[i]->column.table);
+        if (!from_has_table(q->from, table))
+            q->from = from_with(a, q->from, table);
         exprs_add(a, &equalities, make_comparison(lv, keys.items[i], '=', found));
     }
     q->where = exprs_and(a, &equalities);
