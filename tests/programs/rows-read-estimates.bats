@@ -174,6 +174,11 @@ kind = 'new'|5|100
 CASES
 }
 
+@test "a correlated aggregate of a WITH query does not run for each key" {
+    compares_at_most 20000 'EXPLAIN with w as materialized (table big) select count(*) from w x where id > (select avg(id) from w where k = x.k)'
+    jq -e '[.. | select(."Node Type"? == "CTE Scan") | ."Actual Loops"] | max < 20' <<<"$output"
+}
+
 @test "an index on lower() is expected to find as many rows as one on its column" {
     q "update big set pad = 'Name' || id; create index on big (lower(pad)); analyze big"
     [ "$(estimate "EXPLAIN select from big where lower(pad) = 'name7'")" = 1 ]

@@ -1,4 +1,4 @@
-/* lib/sql/exec/append.h: the operands of a UNION ALL, for parallel execution. */
+/* lib/sql/exec/append.h: the operands of a UNION ALL, for parallel execution and join filters. */
 #ifndef LINERA_SQL_EXEC_APPEND_H
 #define LINERA_SQL_EXEC_APPEND_H
 

@@ -171,6 +171,7 @@ static void sort_by_prefix(struct sorting *s, struct kept_row *rows, struct sort
     struct kept_row    *unsorted = s->spare;
 
     for (size_t i = 0; i < count; i++) {
+        rows_prefetch(rows, count, i);
         prefixes[i] = prefix_at(&s->keys[key], s->kinds[key], &rows[i], start);
         prefixes[i].row = (uint32_t)i;
         varies.bits |= prefixes[i].bits ^ prefixes[0].bits;

@@ -21,3 +21,18 @@ with w as materialized (select d from a) select count(*) from w x where d < 9 an
 with recursive r (n) as (select 1 union all select n + 1 from r), w as materialized (table r) select n from w where n in (select k from a) limit 3;
 with e as (with recursive r (n) as (select 1 union all select n + 1 from r) table r), w as materialized (table e)
     select count(*) from (select from w left join a on k = n limit 30000) l;
+-- ELSE 0 counts as a row, and has the scale 0.
+select d % 4, sum(case when k % 4 = 1 then v else 0 end), avg(case when d % 4 > 0 then v else 0 end), sum(case when d % 4 = 2 then nullif(v, v) else 0 end),
+    sum(case when k > 0 then nullif(v, v) else 0 end), sum(case when k < 0 then v else 0.0 end), sum(distinct case when k < 9 then v else 0 end),
+    sum(case when k = 39000 then 'NaN'::numeric else 0 end), sum(case when k % 1000 = 0 then v * 1e40 else 0 end) from a group by rollup (1);
+select sum(case when k < 0 then v else 0 end), avg(case when k > 29000 then v else 0 end), sum(case when k > 20 then v / 7 else 0 end) from b;
+select sum(case when v > 0 then v else 0 end) from b where k < 0;
+select k, sum(case when v > 3 then v else 0 end), string_agg(d::text, '') from b where k < 50 group by k;
+-- A join's filter reaches the operands of a UNION ALL, but not through a LIMIT or to the nullable side of an outer join.
+select count(*), sum(x) from (select d, k x from a union all (select d, k from b order by k limit 700)
+    union all select coalesce(b.d, 7), a.k from a left join b on b.k = a.k + 5000 union all select b.d, a.k from a left join b using (k)
+    union all select d, count(*) from b group by d) u join dim on id = d where id < 30;
+-- A correlated aggregate of a WITH query is computed for all keys, unless that query reads another outer value.
+with w as materialized (select d % 50 g, v from a where k < 1500) select count(*), sum(v) from w x where v > (select avg(v) from w where g = x.g);
+select id, (with w as materialized (select d, v from a where k < id * 100) select sum((select sum(v) from w where d = b.d)) from b where k < 60)
+    from dim where id < 40;

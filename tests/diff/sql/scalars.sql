@@ -37,3 +37,13 @@ select (1 + 1e-1000) ^ 1e5000;
 -- A simple query has no parameters, even where none would be computed.
 select $1::int where false;
 select $2::int;
+-- Integers at the ends of their range, and quotients that need several steps of long division.
+select t::int8 from unnest(array['9223372036854775807', '-9223372036854775808', ' +0000000000000000000000007 ', '-0', '999999999999999999']) t;
+select '9223372036854775808'::int8;
+select '-9223372036854775809'::int8;
+select '18446744073709551617'::int8;
+select '- 1'::int8;
+select '+'::int8;
+select '1 1'::int8;
+select md5(string_agg((a::numeric / b)::text || (a || 'e-' || i % 23)::numeric / (b || 'e-' || i % 17)::numeric, ',' order by i))
+    from (select i, hashint8extended(i, 1) >> i % 63 a, hashint8extended(i, 2) >> i / 7 % 63 | 1 b from generate_series(1, 5000) i) s;

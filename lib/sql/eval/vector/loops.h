@@ -26,6 +26,27 @@
         }                                                                                          \
     } while (0)
 
+/* FOR_LIVE for a statement that reads a scattered `address`, which is prefetched some rows
+ * earlier. A CPU drops prefetches if they all come at once. */
+#define FOR_LIVE_PREFETCHING(live, row, address, ...)                                              \
+    do {                                                                                           \
+        const struct live_rows row##_live = (live);                                                \
+                                                                                                   \
+        for (size_t row##_at = 0; row##_at < row##_live.count + PREFETCH_DISTANCE; row##_at++) {   \
+            if (row##_at < row##_live.count) {                                                     \
+                const size_t row = live_row(row##_live, row##_at);                                 \
+                                                                                                   \
+                PREFETCH(address);                                                                 \
+            }                                                                                      \
+            if (row##_at >= PREFETCH_DISTANCE) {                                                   \
+                const size_t row = live_row(row##_live, row##_at - PREFETCH_DISTANCE);             \
+                                                                                                   \
+                __VA_ARGS__;                                                                       \
+            }                                                                                      \
+        }                                                                                          \
+    } while (0)
+enum { PREFETCH_DISTANCE = 24 };
+
 /* Set `result` to the live rows that pass a test, without branching. */
 #define SELECT_LIVE(result, live, a, row, ...)                                                     \
     do {                                                                                           \

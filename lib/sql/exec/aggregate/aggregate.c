@@ -16,6 +16,7 @@
 #include "sql/exec/sort_runs.h"
 #include "sql/bind/grouping_sets.h"
 #include "sql/knobs.h"
+#include "sql/types/number/numeric.h"
 #include "sql/types/order.h"
 
 /* With this few groups, a batch is partitioned by group once, and each aggregate processes one
@@ -43,16 +44,29 @@ static int compare_within_group(const struct hypothetical_order *order, const da
     return c;
 }
 
-/* sum(CASE WHEN c THEN v END) is sum(v) FILTER (WHERE c), which need not merge two branches. */
-static const struct expr *with_case_as_filter(struct arena *a, const struct expr *e)
+static bool is_plain_zero(const struct expr *e)
 {
-    const struct expr *arg = e->aggregate.arg_count == 1 ? e->aggregate.args[0] : NULL;
-    struct expr       *copy;
+    return e->type == OID_NUMERIC && !e->constant.is_null && numeric_is_zero(e->constant.value.s) &&
+           numeric_scale(e->constant.value.s) == 0;
+}
+
+/* sum(CASE WHEN c THEN v END) is sum(v) FILTER (WHERE c), which need not merge two branches. With
+ * ELSE 0, whose scale would keep the values from being integers, the other rows are only counted. */
+static const struct expr *with_case_as_filter(struct arena *a, const struct expr *e,
+                                              bool *adds_zeros)
+{
+    const struct expr    *arg = e->aggregate.arg_count == 1 ? e->aggregate.args[0] : NULL;
+    enum aggregate_kernel kernel;
+    struct expr          *copy;
 
     if (arg == NULL || arg->kind != EXPR_CASE || arg->case_when.count != 1 ||
         arg->case_when.shares_operand || arg->case_when.otherwise->kind != EXPR_CONST ||
-        !arg->case_when.otherwise->constant.is_null || e->aggregate.filter != NULL ||
-        e->aggregate.order_count > 0 || aggregate_kernel_of(e->aggregate.fn, 1) == KERNEL_NONE)
+        e->aggregate.filter != NULL || e->aggregate.order_count > 0)
+        return e;
+    kernel = aggregate_kernel_of(e->aggregate.fn, 1);
+    *adds_zeros = kernel == KERNEL_EXACT_SUM && !e->aggregate.distinct &&
+                  is_plain_zero(arg->case_when.otherwise);
+    if (!*adds_zeros && (kernel == KERNEL_NONE || !arg->case_when.otherwise->constant.is_null))
         return e;
     copy = memcpy(ARENA_NEW(a, struct expr), e, sizeof *e);
     copy->aggregate.filter = arg->case_when.conditions[0];
@@ -70,7 +84,7 @@ static status open_call(struct agg_op *o, struct agg_call *g, const struct plan_
     g->plan = plan;
     if (plan->grouping != NULL)
         return STATUS_OK;
-    e = with_case_as_filter(x->arena, e);
+    e = with_case_as_filter(x->arena, e, &g->adds_zeros);
     g->direct_count = aggregate_direct_count(e);
     g->arg_count = e->aggregate.arg_count;
     g->all_count = e->aggregate.arg_count + e->aggregate.sort_arg_count;
@@ -154,7 +168,7 @@ static size_t place_state(size_t *total, size_t size, bool *is_wide)
 
 static void plan_states(struct agg_op *o)
 {
-    bool is_wide = false;
+    bool is_wide = false, is_plain = o->op.node->aggregate.strategy == AGG_PLAIN;
 
     for (size_t i = 0; i < o->call_count; i++) {
         struct agg_call *g = &o->calls[i];
@@ -165,14 +179,15 @@ static void plan_states(struct agg_op *o)
             .kernel = choose_kernel(o, g),
             .call = &g->call,
             .offset = place_state(&o->state_size, g->call.fn->aggregate->state_size, &is_wide),
+            .passes = g->adds_zeros ? g->passes : NULL,
             .values = g->arg_count > 0 ? g->vectors : NULL,
             .type = g->arg_count > 0 ? g->shape.types[0] : NULL};
         o->kernel_count += g->input.kernel != KERNEL_NONE;
         o->adds_by_rows |= g->input.kernel == KERNEL_NONE;
         if (g->buffers_rows && g->input.kernel != KERNEL_NONE) {
-            row_shape_from_types(o->op.x, (uint32_t[]){OID_INT8, g->call.arg_types[0]}, 2,
-                                 &g->seen_shape);
-            g->buffers_rows = o->op.node->aggregate.strategy == AGG_PLAIN;
+            row_shape_from_types(o->op.x, (uint32_t[]){g->call.arg_types[0], OID_INT8},
+                                 is_plain ? 1 : 2, &g->seen_shape);
+            g->buffers_rows = is_plain;
         }
         if (g->buffers_rows) {
             plan_buffer_order(o, g);
@@ -370,9 +385,13 @@ status agg_add_row(struct agg_op *o, struct arena *state_arena, char *states, si
     for (size_t i = 0; i < o->call_count; i++) {
         struct agg_call *g = &o->calls[i];
 
-        if (g->plan->grouping != NULL || g->input.kernel != KERNEL_NONE ||
-            (g->passes != NULL && !g->passes[row]))
+        if (g->plan->grouping != NULL || g->input.kernel != KERNEL_NONE)
             continue;
+        if (g->passes != NULL && !g->passes[row]) {
+            if (g->adds_zeros)
+                aggregate_add_zeros(&g->input, states, 1);
+            continue;
+        }
         if (g->buffers_rows) {
             buffer_row(o, g, states, row);
             continue;
@@ -514,11 +533,12 @@ static status keep_distinct(struct agg_op *o, struct agg_call *g, const uint32_t
     int64_t         *owners = VECTOR_ARRAY(a, int64_t, *rows);
     uint32_t        *pairs = VECTOR_ARRAY(a, uint32_t, *rows);
     uint32_t         next = (uint32_t)group_table_count(g->seen);
-    struct vector    keys[2] = {{.type = OID_INT8, .form = VECTOR_INTS, .ints = owners},
-                                g->vectors[0]};
+    struct vector    keys[2] = {g->vectors[0],
+                                {.type = OID_INT8, .form = VECTOR_INTS, .ints = owners}};
     struct live_rows all = *rows;
 
-    FOR_LIVE(all, row, owners[row] = groups != NULL ? groups[row] : 0);
+    if (groups != NULL)
+        FOR_LIVE(all, row, owners[row] = groups[row]);
     if (groups != NULL || !o->full) {
         TRY_RETURN(group_table_add(g->seen, keys, all, a, pairs));
         SELECT_LIVE(*rows, all, a, row, pairs[row] == next && ++next > 0);
@@ -911,6 +931,8 @@ static status next_hashed(struct agg_op *o, size_t *n)
         datum set = {0};
         bool  null;
 
+        if (o->emit_at + PREFETCH_DISTANCE < group_table_count(o->table))
+            PREFETCH(group_table_state(o->table, (uint32_t)o->emit_at + PREFETCH_DISTANCE));
         o->row_states[*n] = states;
         for (size_t i = 0; i < o->group_count; i++) {
             struct column *c = &o->raw.columns[i];

@@ -45,7 +45,7 @@ static status apply_filter(struct agg_op *o, struct agg_call *g, struct vector_b
         TRY_RETURN(compute_values(o, &g->filter, b, OID_BOOL, &v));
         SELECT_LIVE(b->live, all, o->scratch, row, !vector_is_null(&v, row) && v.datums[row].b);
     }
-    if (g->input.kernel == KERNEL_NONE) {
+    if (g->input.kernel == KERNEL_NONE || g->adds_zeros) {
         FOR_LIVE(all, row, g->passes[row] = false);
         FOR_LIVE(b->live, row, g->passes[row] = true);
     }
@@ -68,8 +68,14 @@ static status compute_call(struct agg_op *o, struct agg_call *g, struct live_row
         if (g->input.kernel == KERNEL_NONE)
             g->columns[k] = vector_column(&g->vectors[k], b.live, o->scratch);
     }
-    if (g->input.kernel != KERNEL_NONE)
-        g->rows = aggregate_prepare(&g->input, b.live, o->scratch);
+    if (g->input.kernel == KERNEL_NONE)
+        return STATUS_OK;
+    g->rows = aggregate_prepare(&g->input, b.live, o->scratch);
+    if (g->adds_zeros && g->rows.count < b.live.count)
+        SELECT_LIVE(g->rows, live, o->scratch, row,
+                    !g->passes[row] || !vector_is_null(g->vectors, row));
+    else if (g->adds_zeros)
+        g->rows = live;
     return STATUS_OK;
 }
 

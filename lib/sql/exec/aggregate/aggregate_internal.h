@@ -24,6 +24,7 @@ struct agg_call {
     size_t                       direct_count; /* leading arguments, computed on the group's keys */
     struct input_expr           *args;
     struct input_expr            filter;
+    bool                         adds_zeros; /* for the rows that fail the filter */
     struct aggregate_input       input;
     size_t                       buffered_offset; /* of its buffered rows in a group's state */
     /* For the current input batch. */
@@ -38,7 +39,7 @@ struct agg_call {
     size_t                       order_count;
     bool                         buffers_rows;
     bool                         is_quick; /* an update takes constant time, and need not yield */
-    /* DISTINCT with a kernel: the (group, value) pairs that were already aggregated. */
+    /* DISTINCT with a kernel: the values that were already aggregated, each with its group, if any. */
     struct row_shape             seen_shape;
     struct group_table          *seen;
 };

@@ -120,6 +120,11 @@ static inline bool is_packed_sum(const struct aggregate_input *in)
     return in->kernel == KERNEL_EXACT_SUM && in->values->form == VECTOR_DATUMS;
 }
 
+void aggregate_add_zeros(const struct aggregate_input *in, char *states, size_t count)
+{
+    ((struct exact_sum *)(void *)(states + in->offset))->count += (int64_t)count;
+}
+
 /* ---- one group ---- */
 
 static int128_t sum_of(const struct vector *v, struct live_rows rows)
@@ -183,7 +188,12 @@ status aggregate_add_to_one(const struct aggregate_input *in, char *states, stru
 {
     const struct vector *v = in->values;
     void                *state = states + in->offset;
+    struct live_rows     all = rows;
 
+    if (in->passes != NULL) {
+        SELECT_LIVE(rows, all, a, row, in->passes[row]);
+        aggregate_add_zeros(in, states, all.count - rows.count);
+    }
     if (rows.count == 0)
         return STATUS_OK;
     if (in->kernel == KERNEL_COUNT) {
@@ -268,8 +278,13 @@ static status add_ints_to_each(const struct aggregate_input *in, char *const *st
 status aggregate_add_to_each(const struct aggregate_input *in, char *const *states,
                              struct live_rows rows, struct arena *a)
 {
-    size_t offset = in->offset;
+    size_t           offset = in->offset;
+    struct live_rows all = rows;
 
+    if (in->passes != NULL) {
+        FOR_LIVE(all, row, aggregate_add_zeros(in, states[row], !in->passes[row]));
+        SELECT_LIVE(rows, all, a, row, in->passes[row]);
+    }
     if (rows.count == 0)
         return STATUS_OK;
     if (in->kernel == KERNEL_COUNT)

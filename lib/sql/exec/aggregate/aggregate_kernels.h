@@ -36,6 +36,7 @@ struct aggregate_input {
     size_t                offset; /* of the aggregate's state among those of a group */
     struct vector        *values; /* NULL: count(*) */
     const struct type    *type;   /* of the values */
+    const bool           *passes; /* KERNEL_EXACT_SUM: the other rows have the value 0; or NULL */
 };
 
 /* Convert the values to the form that the kernel needs. Returns the non-null rows. The functions
@@ -48,5 +49,7 @@ status MAY_YIELD aggregate_add_to_one(const struct aggregate_input *in, char *st
                                       struct live_rows rows, struct arena *a) MUST_CHECK;
 status MAY_YIELD aggregate_add_to_each(const struct aggregate_input *in, char *const *states,
                                        struct live_rows rows, struct arena *a) MUST_CHECK;
+/* For an aggregate whose kernel could be KERNEL_EXACT_SUM. */
+void             aggregate_add_zeros(const struct aggregate_input *in, char *states, size_t count);
 
 #endif

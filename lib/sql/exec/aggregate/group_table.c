@@ -32,7 +32,6 @@ enum {
     GROUPS_MAX = 1 << 30,
     SHORT_SIZE_MAX = 64,        /* longer strings are hashed and compared by library functions */
     ARRAY_SIZE_SMALL = 1 << 14, /* allowed with any memory */
-    ARRAY_SIZE_MAX = 1 << 18,
     ARRAY_MEMORY_PER_ENTRY = 16,
     ARRAY_SIZE_PER_ROW = 32, /* array entries that may be cleared per input row */
 };
@@ -115,7 +114,7 @@ struct group_table *group_table_new(struct arena *owner, struct group_options op
     if (options.array_memory > 0)
         t->array_size_max =
             MIN(MAX(options.array_memory / ARRAY_MEMORY_PER_ENTRY, (size_t)ARRAY_SIZE_SMALL),
-                (size_t)ARRAY_SIZE_MAX);
+                KNOB(GROUP_ARRAY_SIZE_MAX));
     for (size_t i = 0; i < t->key_count; i++) {
         struct key *k = &t->keys[i];
 
@@ -209,9 +208,9 @@ static uint64_t *hash_dictionary(const struct group_table *t, const struct key *
     return hashes;
 }
 
-#define HASH_KEY(value)                                                                            \
-    FOR_LIVE(live, row,                                                                            \
-             hashes[row] = mix(hashes[row], nulls != NULL && nulls[row] ? null_hash : (value)))
+#define HASH_ROW(value)                                                                            \
+    hashes[row] = mix(hashes[row], nulls != NULL && nulls[row] ? null_hash : (value))
+#define HASH_KEY(value) FOR_LIVE(live, row, HASH_ROW(value))
 
 /* Leaves each compared key as integers or as datums. */
 static uint64_t *hash_keys(const struct group_table *t, struct vector *keys, struct live_rows live,
@@ -240,7 +239,8 @@ static uint64_t *hash_keys(const struct group_table *t, struct vector *keys, str
                 HASH_KEY(of_code[v->codes[row]]);
             vector_to_datums(v, live, a);
             if (of_code == NULL)
-                HASH_KEY(hash_of_datum(t, k, v->datums[row], a));
+                FOR_LIVE_PREFETCHING(live, row, v->datums[row].s.data,
+                                     HASH_ROW(hash_of_datum(t, k, v->datums[row], a)));
         }
     }
     return hashes;
@@ -377,8 +377,7 @@ static void fetch_ahead(const struct group_table *table, const uint64_t *hashes,
     const struct group_table t = *table;
     size_t                   mask = t.slot_count - 1;
 
-    FOR_LIVE(live, row, PREFETCH_LATER(&t.slots[hashes[row] & mask]));
-    FOR_LIVE(live, row, {
+    FOR_LIVE_PREFETCHING(live, row, &t.slots[hashes[row] & mask], {
         size_t      at = hashes[row] & mask;
         const char *record;
 
@@ -401,9 +400,7 @@ static struct live_rows find_candidates(const struct group_table *table, const u
     size_t                   mask = t.slot_count - 1;
     struct live_rows         found;
 
-    if (t.slot_count > SLOTS_CACHED)
-        FOR_LIVE(live, row, PREFETCH_LATER(&t.slots[hashes[row] & mask]));
-    FOR_LIVE(live, row, {
+    FOR_LIVE_PREFETCHING(live, row, &t.slots[hashes[row] & mask], {
         size_t at = hashes[row] & mask;
 
         while (t.slots[at].hash != (uint32_t)hashes[row] && t.slots[at].group != 0)
@@ -411,10 +408,7 @@ static struct live_rows find_candidates(const struct group_table *table, const u
         groups[row] = t.slots[at].group - 1;
     });
     SELECT_LIVE(found, live, a, row, groups[row] != GROUP_NONE);
-    FOR_LIVE(found, row, {
-        records[row] = record_of(&t, groups[row]);
-        PREFETCH_LATER(records[row] + t.record_size - 1);
-    });
+    FOR_LIVE(found, row, records[row] = record_of(&t, groups[row]));
     return found;
 }
 
@@ -441,6 +435,13 @@ static void check_key(const struct key *k, const struct vector *v, struct live_r
         CHECK_KEY(same_bytes(((const datum *)stored)->s, datums[row].s));
 }
 
+static void prefetch_strings(const struct group_table *t, const char *record)
+{
+    for (const struct key *k = t->keys; k < t->keys + t->key_count; k++)
+        if (k->is_slice && k->kind != KEY_CARRIED)
+            PREFETCH_LATER(((const datum *)(const void *)(record + k->offset))->s.data);
+}
+
 /* Set groups[row] where that is quick, and return the other rows. */
 static struct live_rows find_identical(const struct group_table *t, const struct vector *keys,
                                        const uint64_t *hashes, struct live_rows live,
@@ -449,6 +450,9 @@ static struct live_rows find_identical(const struct group_table *t, const struct
     const char     **records = VECTOR_ARRAY(a, const char *, live);
     struct live_rows found = find_candidates(t, hashes, live, a, groups, records), rest;
 
+    if (t->slot_count > SLOTS_CACHED)
+        FOR_LIVE_PREFETCHING(found, row, records[row] + t->record_size - 1,
+                             prefetch_strings(t, records[row]));
     for (size_t i = 0; i < t->key_count; i++)
         check_key(&t->keys[i], &keys[i], found, records, groups);
     SELECT_LIVE(rest, live, a, row, groups[row] == GROUP_NONE);
@@ -550,7 +554,7 @@ static bool find_domain(struct key *k, struct vector *v, struct live_rows live, 
         low = low < old->low ? MAX(low - slack, INT64_MIN) : old->low;
         high = high > old_high ? high + slack : old_high;
     }
-    if (high - low >= ARRAY_SIZE_MAX)
+    if (KNOB_HIT(GROUP_ARRAY_SIZE_MAX, high - low >= KNOB(GROUP_ARRAY_SIZE_MAX)))
         return false;
     k->next_domain =
         (struct key_domain){VECTOR_INTS, v->scale, (int64_t)low, (size_t)(high - low) + 2};

@@ -10,7 +10,6 @@
 
 enum {
     FIRST_ROWS = 16, /* the first page grows from here */
-    CODED_SIZE_MAX = 256,
     FIRST_CODES = 16,
 };
 
@@ -147,7 +146,7 @@ static uint16_t intern(struct arena *a, struct store_dictionary *d, slice value,
 {
     uint16_t *slot;
 
-    if (value.size > CODED_SIZE_MAX)
+    if (KNOB_EXCEEDED(value.size, STORE_CODED_SIZE_MAX))
         return 0;
     if (d->capacity == 0)
         grow_dictionary(a, d);

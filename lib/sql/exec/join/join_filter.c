@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "sql/exec/append.h"
+
 /* ---- pushing down ---- */
 
 struct push {
@@ -76,6 +78,14 @@ static void push_through_aggregate(struct push *p, struct op *op, int column)
     attach(p, op, column);
 }
 
+/* The filter may not reach the end of each operand, so the append applies it too. */
+static void push_through_append(struct push *p, struct op *op, int column)
+{
+    for (size_t i = 0; i < op->node->child_count; i++)
+        push_to_output(p, append_child(op, i), column);
+    attach(p, op, column);
+}
+
 static void push_to_output(struct push *p, struct op *op, int position)
 {
     int column;
@@ -107,10 +117,12 @@ static void push_to_output(struct push *p, struct op *op, int position)
     case PLAN_AGGREGATE:
         push_through_aggregate(p, op, column);
         break;
+    case PLAN_APPEND:
+        push_through_append(p, op, column);
+        break;
     case PLAN_SCAN:
     case PLAN_INHERIT_SCAN:
     case PLAN_CTE_SCAN:
-    case PLAN_APPEND:
     case PLAN_ROW_SOURCE:
         attach(p, op, column);
         break;

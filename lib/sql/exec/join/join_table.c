@@ -11,7 +11,7 @@ enum {
     INDEX_BYTES_PER_ROW = 12,
     DIRECT_PER_ROW = 4, /* codes; the array is then no larger than slots would be */
     DIRECT_SMALL = 1 << 16,
-    PREFETCH_FROM = 1 << 14, /* slots; fewer stay in the processor's cache */
+    SLOTS_CACHED = 1 << 14, /* so many stay in the processor's cache */
 };
 
 bool join_key_is_int(const struct type *t)
@@ -171,18 +171,18 @@ static ALWAYS_INLINE struct join_slot *slot_of(const struct join_table *t, bool 
     }
 }
 
-/* Compute codes or hashes, and prefetch the slots at which their searches begin. */
-static uint64_t *prepare_searches(const struct join_table *t, const struct key_vectors *k,
-                                  struct live_rows live)
+static uint64_t *codes_or_hashes(const struct join_table *t, const struct key_vectors *k,
+                                 struct live_rows live)
 {
-    bool      is_hashed = t->index == INDEX_HASHED;
-    uint64_t *codes = is_hashed ? hash_keys(k, live) : pack_keys(t, k, live);
+    return t->index == INDEX_HASHED ? hash_keys(k, live) : pack_keys(t, k, live);
+}
 
-    if (t->index != INDEX_DIRECT && t->size >= PREFETCH_FROM)
-        FOR_LIVE(live, row,
-                 PREFETCH_LATER(
-                     &t->slots[(is_hashed ? codes[row] : mix_bits(codes[row])) & (t->size - 1)]));
-    return codes;
+/* Where the search for a code begins. */
+static inline const void *first_place(const struct join_table *t, uint64_t code)
+{
+    if (t->index == INDEX_DIRECT)
+        return &t->firsts[code];
+    return &t->slots[(t->index == INDEX_HASHED ? code : mix_bits(code)) & (t->size - 1)];
 }
 
 uint32_t *join_table_find(const struct join_table *t, const struct key_vectors *k,
@@ -190,7 +190,7 @@ uint32_t *join_table_find(const struct join_table *t, const struct key_vectors *
 {
     struct live_rows whole = rows_with_keys(k, live);
     uint32_t        *found = VECTOR_ARRAY(k->arena, uint32_t, live);
-    const uint64_t  *codes = prepare_searches(t, k, whole);
+    const uint64_t  *codes = codes_or_hashes(t, k, whole);
     const uint32_t  *firsts = t->firsts;
     uint64_t         size = t->size;
 
@@ -199,11 +199,13 @@ uint32_t *join_table_find(const struct join_table *t, const struct key_vectors *
     if (t->index == INDEX_DIRECT)
         FOR_LIVE(whole, row, found[row] = firsts[MIN(codes[row], size)]);
     else if (t->index == INDEX_PACKED)
-        FOR_LIVE(whole, row,
-                 found[row] =
-                     codes[row] == NO_CODE ? NO_ROW : slot_of(t, false, codes[row], k, row)->row);
+        FOR_LIVE_PREFETCHING(whole, row, first_place(t, codes[row]),
+                             found[row] = codes[row] == NO_CODE
+                                              ? NO_ROW
+                                              : slot_of(t, false, codes[row], k, row)->row);
     else
-        FOR_LIVE(whole, row, found[row] = slot_of(t, true, codes[row], k, row)->row);
+        FOR_LIVE_PREFETCHING(whole, row, first_place(t, codes[row]),
+                             found[row] = slot_of(t, true, codes[row], k, row)->row);
     return found;
 }
 
@@ -252,7 +254,7 @@ static status new_index(struct join_table *t)
     }
     t->index = codes > 0 ? INDEX_PACKED : INDEX_HASHED;
     /* A small table can afford a lower load factor, which shortens searches. */
-    for (t->size = 4; t->size < (rows < PREFETCH_FROM / 4 ? 4 * rows : rows + rows / 2);)
+    for (t->size = 4; t->size < (rows < SLOTS_CACHED / 4 ? 4 * rows : rows + rows / 2);)
         t->size *= 2;
     TRY_RETURN(new_links(t, t->size * sizeof *t->slots, &memory));
     t->slots = memory;
@@ -288,11 +290,13 @@ static status index_page(struct join_table *t, size_t first, struct arena *scrat
             key_filter_add(t->keys[i].filter, &columns[i], live);
     }
     live = rows_with_keys(&k, live);
-    codes = prepare_searches(t, &k, live);
+    codes = codes_or_hashes(t, &k, live);
     for (size_t i = live.count; i-- > 0;) {
         size_t    row = live_row(live, i);
         uint32_t *place = claim_place(t, codes[row], &k, row);
 
+        if (i >= PREFETCH_DISTANCE)
+            PREFETCH_WRITE(first_place(t, codes[live_row(live, i - PREFETCH_DISTANCE)]));
         if (*place != NO_ROW && t->next == NULL) {
             void *memory = NULL;
 

@@ -137,6 +137,8 @@ static void keep_slices(struct arena *a, datum *values, size_t count)
     for (size_t i = 0; i < count; i++) {
         slice s = values[i].s;
 
+        if (i + PREFETCH_DISTANCE < count)
+            PREFETCH(values[i + PREFETCH_DISTANCE].s.data);
         if (s.size > 0)
             memcpy(at, s.data, s.size);
         at[s.size] = '\0';

@@ -341,7 +341,7 @@ static bool has_orderless_aggregates(struct expr **place, void *ctx)
 }
 
 /* One row of aggregates over plain tables. Without inner queries, planning it twice only doubles
- * the cost. */
+ * the cost. An EXISTS must not run a WITH query further than it needs to. */
 static bool is_plain_aggregate(const struct query *q)
 {
     if (q->kind != QUERY_SELECT || q->from == NULL || q->where == NULL || !q->has_aggregates ||
@@ -353,6 +353,8 @@ static bool is_plain_aggregate(const struct query *q)
     for (size_t i = 0; i < q->table_count; i++) {
         const struct table_ref *t = q->tables[i];
 
+        if (t->kind == TABLE_REF_CTE && expr_has_kind(q->targets[0].expr, EXPR_AGGREGATE))
+            continue;
         if (t->kind != TABLE_REF_JOIN &&
             (t->kind != TABLE_REF_RELATION || t->table->virtual_table != NULL ||
              t->visible != NULL || t->barrier_count > 0 || t->function != NULL))
@@ -458,6 +460,20 @@ static bool uses_slot(const struct level *lv, int slot)
     return false;
 }
 
+/* A WITH query may read other outer values. */
+static bool uses_only(const struct level *lv, const int *slots, size_t count)
+{
+    for (size_t i = 0; i < lv->used_count; i++) {
+        size_t at = 0;
+
+        while (at < count && slots[at] != lv->used[i])
+            at++;
+        if (at == count)
+            return false;
+    }
+    return true;
+}
+
 status plan_subquery_cache(struct level *lv, const struct level *inner,
                            const struct grouped_query *g, struct subplan *s)
 {
@@ -475,6 +491,8 @@ status plan_subquery_cache(struct level *lv, const struct level *inner,
         if (!uses_slot(inner, keys[i]))
             return STATUS_OK;
     }
+    if (!uses_only(inner, keys, g->outer.count))
+        return STATUS_OK;
     s->key_count = g->outer.count;
     s->keys = keys;
     TRY_RETURN(plan_level(level_new(lv->p, lv, g->query), &s->grouped));

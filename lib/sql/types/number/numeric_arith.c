@@ -323,10 +323,20 @@ static bool divide_small(struct arena *a, slice x, slice y, slice *out)
     small_first_group(my, sy, &wy, &fy);
     scale = scale_for_groups(wx, fx, wy, fy, (int)MAX(sx, sy));
     shift = scale + (int)sy - (int)sx;
-    quotient = 2 * (int128_t)mx;
-    if (shift < 0 || !numeric_scale_up(&quotient, (unsigned)shift))
+    if (shift < 0)
         return false;
-    quotient = (quotient / my + 1) / 2; /* twice the quotient, so that halves round up */
+    quotient = mx / my;
+    for (mx %= my; shift > 0; shift -= POWER_OF_TEN_MAX) { /* long division */
+        int64_t   power = powers_of_ten[MIN(shift, POWER_OF_TEN_MAX)];
+        uint128_t rest = (uint128_t)mx * (uint64_t)power;
+        uint64_t  digits = (uint64_t)(rest / my);
+
+        if (quotient >> 64 != 0)
+            return false;
+        quotient = quotient * power + digits;
+        mx = (uint64_t)(rest - (uint128_t)digits * my);
+    }
+    quotient += mx >= my - mx; /* halves round up */
     *out = numeric_from_scaled(a, (vx < 0) != (vy < 0) ? -quotient : quotient, (unsigned)scale);
     return true;
 }
