@@ -445,6 +445,62 @@ static void copy_has_no_size(UNUSED void **state)
     close_world(&w);
 }
 
+static uint64_t column_rows_after_scans(struct world *w)
+{
+    for (size_t i = 0; i < 3; i++) {
+        (void)column_rows_of_sum(w);
+        lab_pass(w->lab, 5 * SECOND_US);
+    }
+    return column_rows_of_sum(w);
+}
+
+static void groups_need_room(UNUSED void **state)
+{
+    struct world     w;
+    struct sim_node *machine;
+
+    make_wide(&w);
+    machine = lab_machine(w.lab, 1);
+    lab_run(w.lab, 1, compact_main, node_engine(lab_node(w.lab, 1)));
+    sim_disk_set_faults(machine,
+                        &(struct sim_disk_faults){.space_max = sim_disk_used(machine) * 23 / 20});
+    assert_int_equal(column_rows_after_scans(&w), 0);
+    sim_disk_set_faults(machine, &(struct sim_disk_faults){0});
+    assert_in_range(column_rows_after_scans(&w), 5500, 6000);
+    close_world(&w);
+}
+
+static uint64_t megabytes_after(struct world *w, const char *sql)
+{
+    must(w->writer, sql);
+    lab_pass(w->lab, 60 * SECOND_US);
+    lab_run(w->lab, 1, compact_main, node_engine(lab_node(w->lab, 1)));
+    lab_run(w->lab, 1, measure_main, w);
+    return (w->size + 500000) / 1000000;
+}
+
+/* The values of all rows have 2 MB, and do not compress. */
+static void large_values_expire(UNUSED void **state)
+{
+    struct world w;
+
+    open_world(&w, 1);
+    must(w.writer, "create function noise(int) returns bytea language sql as $$ select "
+                   "string_agg(sha256(int4send($1 * 1000 + i)), '') "
+                   "from generate_series(1, 625) i $$; create table doc (k int primary key, n int, "
+                   "body bytea)");
+    assert_int_equal(
+        megabytes_after(&w, "insert into doc select i, 0, noise(i) from generate_series(1, 100) i"),
+        2);
+    assert_int_equal(megabytes_after(&w, "update doc set body = noise(-k)"), 4);
+    assert_int_equal(megabytes_after(&w, "update doc set k = -k"), 6);
+    assert_int_equal(
+        megabytes_after(&w, "alter table doc set (gc_window = '1s'); update doc set n = 1"), 2);
+    assert_int_equal(megabytes_after(&w, "update doc set body = null where k % 2 = 0"), 1);
+    assert_int_equal(megabytes_after(&w, "delete from doc"), 0);
+    close_world(&w);
+}
+
 static void many_columns(UNUSED void **state)
 {
     struct world w;
@@ -512,6 +568,8 @@ int main(void)
         T("only scans that would gain cause row groups, and compactions keep them",
           scans_bring_groups),
         T("column chunks do not count toward the size of a span", copy_has_no_size),
+        T("a nearly full disk gets no row groups", groups_need_room),
+        T("large values expire with the history of their rows", large_values_expire),
         T("a table of 900 columns is read by columns", many_columns),
         T("scanned rows are converted to column blocks automatically", scans_bring_columns),
     };

@@ -198,7 +198,8 @@ def alter_column(g):
         drop_default = f"alter {c} drop default, " * (c in t.with_default)
         yield "ddl", f"alter table {t} " + g.pick(
             f"drop {c}", f"rename {c} to {g.name('c')}", f"alter {c} {g.pick('set', 'drop')} not null", f"alter {c} type text",
-            f"{drop_default}alter {c} type {kind} using {g.value(kind, 'id')}", f"alter {c} set default {value(t.columns[c], 5)}")
+            f"{drop_default}alter {c} type {kind} using {g.value(kind, 'id')}", f"alter {c} set default {value(t.columns[c], 5)}",
+            f"alter {c} set storage {g.pick('plain', 'main', 'external', 'extended')}")
 
 
 @operation(5, interrupt=3)
