@@ -36,3 +36,8 @@ select count(*), sum(x) from (select d, k x from a union all (select d, k from b
 with w as materialized (select d % 50 g, v from a where k < 1500) select count(*), sum(v) from w x where v > (select avg(v) from w where g = x.g);
 select id, (with w as materialized (select d, v from a where k < id * 100) select sum((select sum(v) from w where d = b.d)) from b where k < 60)
     from dim where id < 40;
+select z, (with c as materialized (select k, d % 7 g, z w from a where k < 300) select max((select max(w) from c where c.k = z and c.g = o.d % 7 + 0))
+    + max((select max(w) from c where c.k = z and c.g = o.g)) from c o) from generate_series(1, 40) z;
+with recursive r (n, g) as (select k, k % 40 from a where k < 200 union all
+    (with c as materialized (table r) select (select sum(n)::int from c where g = o.g) / 4, g from c o where n < 900 and n > 3))
+    select count(*), sum(n) from (select n from r limit 2000) l;

@@ -460,24 +460,12 @@ static bool uses_slot(const struct level *lv, int slot)
     return false;
 }
 
-/* A WITH query may read other outer values. */
-static bool uses_only(const struct level *lv, const int *slots, size_t count)
-{
-    for (size_t i = 0; i < lv->used_count; i++) {
-        size_t at = 0;
-
-        while (at < count && slots[at] != lv->used[i])
-            at++;
-        if (at == count)
-            return false;
-    }
-    return true;
-}
-
 status plan_subquery_cache(struct level *lv, const struct level *inner,
                            const struct grouped_query *g, struct subplan *s)
 {
-    int *keys;
+    struct level     *grouped_level;
+    struct plan_node *grouped;
+    int              *keys;
 
     if (lv->p->c->settings.no_subquery_cache)
         return STATUS_OK;
@@ -491,11 +479,13 @@ status plan_subquery_cache(struct level *lv, const struct level *inner,
         if (!uses_slot(inner, keys[i]))
             return STATUS_OK;
     }
-    if (!uses_only(inner, keys, g->outer.count))
+    grouped_level = level_new(lv->p, lv, g->query);
+    TRY_RETURN(plan_level(grouped_level, &grouped));
+    if (grouped_level->used_count > 0) /* through a WITH query */
         return STATUS_OK;
     s->key_count = g->outer.count;
     s->keys = keys;
-    TRY_RETURN(plan_level(level_new(lv->p, lv, g->query), &s->grouped));
+    s->grouped = grouped;
     s->runs_max = MAX(s->grouped->total, GROUPED_COST_MIN) / cost_when_repeated(s->node);
     return STATUS_OK;
 }
