@@ -74,8 +74,8 @@ struct fast_worker *fast_worker_open(struct kv_store *store);
 void MAY_YIELD      fast_worker_close(struct fast_worker *worker);
 void                fast_worker_upkeep(struct fast_worker *worker);
 
-/* A hint: if the store has held the key's lease recently, the end of its span; else NULL. It is valid
- * until the next yield. */
+/* A hint: if the store has held the key's lease recently, the end of its span; else NULL. It is
+ * valid until the next yield. */
 const slice *fast_lease_end(const struct fast_worker *worker, slice key);
 
 /* The observed timestamps of a transaction's snapshot at a few other stores. */

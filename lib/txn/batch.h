@@ -16,7 +16,8 @@
 bool txn_has_remote_requests(const struct txn *t);
 /* The same, but false without RPC, where a request costs less than the rows it would save. */
 bool txn_should_read_ahead(const struct txn *t);
-/* Whether batches may help for keys that begin with `prefix`. A worker counts the store thread as remote. */
+/* Whether batches may help for keys that begin with `prefix`. A worker counts the store thread as
+ * remote. */
 bool txn_is_remote_prefix(const struct txn *t, slice prefix);
 /* The same for plain reads. A worker serves them itself, unless they have conflicts. So it batches
  * reads of its own store only once the transaction has needed the store thread. */

@@ -179,6 +179,12 @@ CASES
     jq -e '[.. | select(."Node Type"? == "CTE Scan") | ."Actual Loops"] | max < 20' <<<"$output"
 }
 
+@test "a WITH query that another one reads once does not store its table" {
+    reads_at_most 10 big 'with a as (table big), b as (select kind, count(*) from a where k = 7 group by 1) table b'
+    reads_at_most 10 big 'with a as (table big) select id from a where id = 7 union select 8'
+    reads_at_most 6000 big 'with a as (select pad, id % 99 n from big group by 1, 2) select (select pad from a where n = g) from generate_series(1, 9) g'
+}
+
 @test "an index on lower() is expected to find as many rows as one on its column" {
     q "update big set pad = 'Name' || id; create index on big (lower(pad)); analyze big"
     [ "$(estimate "EXPLAIN select from big where lower(pad) = 'name7'")" = 1 ]

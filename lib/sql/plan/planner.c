@@ -8,6 +8,7 @@
 #include "sql/bind/expressions/collate.h"
 #include "sql/knobs.h"
 #include "sql/plan/rewrite/check.h"
+#include "sql/plan/rewrite/cte_inlining.h"
 #include "sql/plan/demand.h"
 #include "sql/plan/nearest.h"
 #include "sql/plan/effects.h"
@@ -299,6 +300,7 @@ static status plan_this_level(struct level *lv, struct plan_node **out)
 
     lv->asked = request_to(lv);
     complete_from(lv);
+    inline_ctes_below(lv);
     if (q->set_op == NULL) {
         TRY_RETURN(rewrite_query(lv));
         fetch_page_late(lv);

@@ -48,8 +48,8 @@ enum vector_form {
 
 enum { VECTOR_SCALE_MAX = 38 };
 
-/* Set in the id of the dictionary of a hash join's table (exec/join/column_store.h). Such an id is unique in the
- * process, and the values live as long as that table, so its codes may pass between threads. */
+/* Set in the id of a dictionary of exec/join/column_store.h. Such an id is unique in the process,
+ * and the values live as long as their hash table, so the codes may pass between threads. */
 #define DICTIONARY_SHARED (UINT64_C(1) << 63)
 
 /* Values that are not null. They need not be distinct, sorted or all in use. */

@@ -51,7 +51,7 @@ static bool is_plain_zero(const struct expr *e)
 }
 
 /* sum(CASE WHEN c THEN v END) is sum(v) FILTER (WHERE c), which need not merge two branches. With
- * ELSE 0, whose scale would keep the values from being integers, the other rows are only counted. */
+ * ELSE 0, whose scale would keep the values from being integers, other rows are only counted. */
 static const struct expr *with_case_as_filter(struct arena *a, const struct expr *e,
                                               bool *adds_zeros)
 {

@@ -39,7 +39,7 @@ struct agg_call {
     size_t                       order_count;
     bool                         buffers_rows;
     bool                         is_quick; /* an update takes constant time, and need not yield */
-    /* DISTINCT with a kernel: the values that were already aggregated, each with its group, if any. */
+    /* DISTINCT with a kernel: the values that were already aggregated, with their groups. */
     struct row_shape             seen_shape;
     struct group_table          *seen;
 };

@@ -1,5 +1,5 @@
-/* Late fetch, also known as a deferred join. With a large OFFSET, large values or wide rows, a subquery finds
- * the keys of the page, and only their rows are fetched:
+/* Late fetch, also known as a deferred join. With a large OFFSET, large values or wide rows, a
+ * subquery finds the keys of the page, and only their rows are fetched:
  *
  *     SELECT t.* FROM t WHERE c ORDER BY k OFFSET 50000 LIMIT 20
  *     SELECT t.* FROM (SELECT id FROM t WHERE c ORDER BY k OFFSET 50000 LIMIT 20) page

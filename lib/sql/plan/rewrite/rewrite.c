@@ -5,6 +5,7 @@
 
 #include "sql/plan/rewrite/check.h"
 #include "sql/plan/rewrite/cte_filters.h"
+#include "sql/plan/rewrite/cte_inlining.h"
 #include "sql/plan/nearest.h"
 #include "sql/plan/planner_internal.h"
 
@@ -359,22 +360,6 @@ static void pull_up(struct level *lv, struct from_node **place, bool nullable, b
     /* The subquery's own expressions do not name `table`, so one pass over the whole is right. */
     lv->q->tables[table]->query = NULL;
     query_map_columns(lv->q, 0, substitute_column, &s);
-}
-
-static void inline_cte(struct level *lv, struct table_ref *ref)
-{
-    struct cte *cte;
-
-    if (ref->kind != TABLE_REF_CTE || ref->cte_levels_up != 0)
-        return;
-    cte = &lv->q->ctes[ref->cte];
-    if (cte->materialize == CTE_MATERIALIZED || cte->ref_count != 1 || cte->recursive != NULL ||
-        query_writes(cte->query) || !query_is_repeatable(cte->query))
-        return;
-    ref->kind = TABLE_REF_SUBQUERY;
-    ref->query = cte->query;
-    cte->query = NULL;
-    cte->ref_count = 0;
 }
 
 static enum walk_step stop_outside_left(struct expr **place, int depth, void *left)
