@@ -4,6 +4,7 @@
 #include <limits.h>
 #include <stdlib.h>
 
+#include "base/ascii.h"
 #include "base/sort.h"
 #include "client/connect.h"
 #include "client/lexer.h"
@@ -393,11 +394,36 @@ static status run_query(const struct reading *r, PGconn *conn, const char *sql, 
     return connect_result(conn, *out);
 }
 
+/* The last line of `text` that begins with a name, and all after it. */
+static slice last_definition(slice text)
+{
+    size_t at = text.size - 1;
+
+    while (at > 0 && !(text.data[at - 1] == '\n' && ascii_is_letter(text.data[at])))
+        at--;
+    return slice_from(text, at);
+}
+
+/* Put those WITH queries of the prelude before the text whose names it contains. Parsing all of them
+ * for each section would take most of the time of a small dump. */
+static const char *with_definitions(struct arena *a, slice prelude, const char *text)
+{
+    while (prelude.size > 0) {
+        slice last = last_definition(prelude);
+
+        prelude.size -= last.size;
+        if (memmem(text, strlen(text), last.data, strcspn(last.data, " ")) != NULL)
+            text = arena_printf(a, "%.*s%s", SLICE_FMT(last), text);
+    }
+    return text;
+}
+
 /* `section` begins with the name of its kind. */
 static status run_section(struct reading *r, PGconn *conn, slice prelude, slice section)
 {
-    const struct section_kind *kind = section_kinds;
-    SCOPED(buf) struct buf     query = {0};
+    const struct section_kind  *kind = section_kinds;
+    SCOPED(buf) struct buf      query = {0};
+    SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
 
     while (!slice_starts_with(section, slice_cstr(kind->name))) {
         kind++;
@@ -411,7 +437,9 @@ static status run_section(struct reading *r, PGconn *conn, slice prelude, slice 
         !r->has_placement)
         return STATUS_OK;
     put_first_tables(r, PQserverVersion(conn) / 10000, &query);
-    buf_printf(&query, "%.*s\n-- %.*s", SLICE_FMT(prelude), SLICE_FMT(section));
+    buf_append_cstr(&query, with_definitions(a, prelude,
+                                             arena_printf(a, "nothing AS (SELECT)\n-- %.*s",
+                                                          SLICE_FMT(section))));
     PGresult *result;
     status st = status_wrap(run_query(r, conn, buf_cstr(&query), &result), "could not read the %s",
                             strcmp(kind->name, "roles") == 0 ? "roles" : "catalog");

@@ -1,5 +1,6 @@
 -- Catalog queries that generate the DDL for a database's objects. README.md explains the sections and their columns.
--- This first part is prepended to each query. The search path is empty, so the server schema-qualifies all user object names.
+-- Each query gets those WITH queries of this first part that it names. Only their first lines may lack indentation.
+-- The search path is empty, so the server schema-qualifies all user object names.
 WITH wanted AS (SELECT tables, tables IS NULL AS everything, roles, with_large_objects, confined,
     -- The target's name is known only when the dump is loaded.
     E'SELECT %L || pg_catalog.quote_ident(pg_catalog.current_database()) || %L\n\\gexec' AS on_database,
@@ -141,7 +142,7 @@ set_statements AS (
             WHEN setdatabase = 0 AND setrole <> ALL (confined) THEN concat('ALTER ROLE ', coalesce(nullif(setrole, 0)::regrole::text, 'ALL'), clause)
             WHEN setrole = 0 THEN format(on_database, 'ALTER DATABASE ', clause)
             ELSE format(on_database, format('ALTER ROLE %s IN DATABASE ', setrole::regrole), clause) END AS sql
-    FROM settings, wanted)
+    FROM settings, wanted),
 
 --@ refuse: objects that no section below can dump
 SELECT format('%s is not a user table, view or sequence', t::regclass) AS sql FROM wanted, unnest(tables) t
