@@ -8,10 +8,12 @@ static const struct planted {
 } cases[] = {
     /* `near` is looked for one level too far out: where nothing is, and where `far` is. */
     {PLANNER_BUG_CTE_LEVEL, "a merged subquery reads WITH at its old level",
-     "WITH near AS (SELECT 2 AS n) SELECT id FROM (SELECT id FROM t WHERE id > (TABLE near)) s",
+     "WITH near AS MATERIALIZED (SELECT 2 AS n) "
+     "SELECT id FROM (SELECT id FROM t WHERE id > (TABLE near)) s",
      "3\n", "has lost its WITH query"},
     {PLANNER_BUG_CTE_LEVEL, "a merged subquery reads an outer WITH",
-     "WITH far AS (SELECT 1 AS n) SELECT (WITH near AS (SELECT 2 AS n) SELECT id FROM "
+     "WITH far AS MATERIALIZED (SELECT 1 AS n) "
+     "SELECT (WITH near AS MATERIALIZED (SELECT 2 AS n) SELECT id FROM "
      "(SELECT id FROM t WHERE id > (TABLE near)) s) FROM far",
      "3\n", "has lost its WITH query"},
     {PLANNER_BUG_VOLATILE_COPY, "a volatile call becomes a bound",
