@@ -59,7 +59,7 @@ load cluster
 @test "EXPLAIN names the plan of a subquery that planning has taken apart, and an index serves a row that is compared with one" {
     start_node
     q 'create table t (a int, b int, primary key (a, b))'
-    run q 'explain with w as (select 1 x) select from t o where a = (select x from w) or b in (select 1 union select o.a)'
+    run q 'explain with w as materialized (select 1 x) select from t o where a = (select x from w) or b in (select 1 union select o.a)'
     [[ "$output" == *"(o.a = (InitPlan 2)) OR (o.b IN (SubPlan 3))"* ]]
     q 'explain select from t o where a = (with w as (select o.b from t) select max(b) from w)'
     q 'explain with w as (select 1 x) select from t having 1 = (select max((select x from w where x = t.a)))'
