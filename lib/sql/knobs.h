@@ -57,6 +57,8 @@
     X(LONG_OR_ARMS, 16, 1, 3)                                                                      \
     /* A WITH query with more references does not receive their filters. */                        \
     X(CTE_REFERENCES_MAX, 32, 1, 2)                                                                \
+    /* WITH queries of one level that are inlined into its subqueries. */                          \
+    X(CTES_MOVED_MAX, 32, 1, 2)                                                                    \
     /* Expression nodes that a statement may plan a second time, for parameterized loops. */       \
     X(REPLANNED_NODES_MAX, 20000, 16, 512)                                                         \
     /* Bytes of dictionary strings for one column of a scan. */                                    \

@@ -404,8 +404,8 @@ static slice last_definition(slice text)
     return slice_from(text, at);
 }
 
-/* Put those WITH queries of the prelude before the text whose names it contains. Parsing all of them
- * for each section would take most of the time of a small dump. */
+/* Prepend the prelude's WITH queries that `text` refers to. Parsing the whole prelude for each
+ * section would take most of the time of a small dump. */
 static const char *with_definitions(struct arena *a, slice prelude, const char *text)
 {
     while (prelude.size > 0) {
@@ -437,6 +437,7 @@ static status run_section(struct reading *r, PGconn *conn, slice prelude, slice 
         !r->has_placement)
         return STATUS_OK;
     put_first_tables(r, PQserverVersion(conn) / 10000, &query);
+    /* Each definition ends with a comma, so the list needs a last one that does not. */
     buf_append_cstr(&query, with_definitions(a, prelude,
                                              arena_printf(a, "nothing AS (SELECT)\n-- %.*s",
                                                           SLICE_FMT(section))));

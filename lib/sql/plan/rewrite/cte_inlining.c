@@ -1,6 +1,6 @@
 #include "sql/plan/rewrite/cte_inlining.h"
 
-enum { CTES_MOVED_MAX = 32 };
+#include "sql/knobs.h"
 
 struct references {
     size_t            count;
@@ -73,7 +73,7 @@ void inline_ctes_below(struct level *lv)
         return;
     by_cte = ARENA_ARRAY(lv->p->a, struct references, q->cte_count);
     (void)walk_query(q, 0, &(struct walker){.query = count_reads, .ctx = by_cte});
-    for (size_t i = 0; i < q->cte_count && moved < CTES_MOVED_MAX; i++) {
+    for (size_t i = 0; i < q->cte_count && !KNOB_REACHED(moved, CTES_MOVED_MAX); i++) {
         struct table_ref *ref = by_cte[i].last;
 
         if (by_cte[i].count != 1 || ref->cte_levels_up == 0 || !may_inline(&q->ctes[i]) ||

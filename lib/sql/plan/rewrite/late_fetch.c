@@ -60,10 +60,12 @@ static bool add_table_key(struct level *lv, int table, struct exprs *keys)
         ref->visible != NULL || ref->barrier_count > 0 || t->index_count == 0 ||
         (ref->has_members && !(table_is_partitioned(t) && has_plain_key(t))))
         return false;
-    if (!has_plain_key(t))
+    if (!has_plain_key(t)) {
         exprs_add(a, keys,
                   ctid_without_version(a, ref, expr_column(a, ref, table, ROW_KEY_COLUMN)));
-    for (size_t i = 0; has_plain_key(t) && i < t->indexes[0].part_count; i++)
+        return true;
+    }
+    for (size_t i = 0; i < t->indexes[0].part_count; i++)
         exprs_add(a, keys, expr_column(a, ref, table, t->indexes[0].parts[i].column));
     return true;
 }
