@@ -9,7 +9,7 @@
 #include "sql/types/reader.h"
 #include "sql/types/text/string.h"
 
-enum { LABEL_CHARACTERS_MAX = 255, BINARY_VERSION = 1 };
+enum { LABEL_CHARACTERS_MAX = 1000, OLDER_LABEL_CHARACTERS_MAX = 255, BINARY_VERSION = 1 };
 
 FN_ORDER_BY(ltree, text_compare(args[0], args[1]))
 
@@ -54,24 +54,26 @@ static status check_levels(size_t count)
 
 /* ---- text and binary forms ---- */
 
-status ltree_take_label(slice *text, slice *out)
+status ltree_take_label(bool is_newer, slice *text, slice *out)
 {
     size_t size = 0, characters = 0;
+    size_t characters_max = is_newer ? LABEL_CHARACTERS_MAX : OLDER_LABEL_CHARACTERS_MAX;
 
-    for (; size < text->size && characters <= LABEL_CHARACTERS_MAX; characters++) {
+    for (; size < text->size && characters <= characters_max; characters++) {
         slice    rest = slice_from(*text, size);
         uint32_t c;
 
-        if (!utf8_take(&rest, &c) || (c != '_' && !ts_is_letter_or_digit(c)))
+        if (!utf8_take(&rest, &c) ||
+            (c != '_' && (c != '-' || !is_newer) && !ts_is_letter_or_digit(c)))
             break;
         size = text->size - rest.size;
     }
     *out = slice_make(text->data, size);
     *text = slice_from(*text, size);
-    return characters <= LABEL_CHARACTERS_MAX
+    return characters <= characters_max
                ? STATUS_OK
                : status_detail(status_new(ST_NAME_TOO_LONG, "label string is too long"),
-                               "A label has at most %d characters.", LABEL_CHARACTERS_MAX);
+                               "A label has at most %zu characters.", characters_max);
 }
 
 status ltree_syntax_error(const char *type, slice rest, slice whole)
@@ -98,7 +100,7 @@ status ltree_input(struct sql_context *c, struct arena *a, UNUSED const struct t
     for (size_t levels = 1;; levels++) {
         TRY_RETURN(ts_maybe_yield(c));
         TRY_RETURN(check_levels(levels));
-        TRY_RETURN(ltree_take_label(&rest, &label));
+        TRY_RETURN(ltree_take_label(dialect_reads(c, SINCE_17_LTREE_LABELS), &rest, &label));
         if (label.size > 0 && rest.size == 0)
             break;
         if (label.size == 0 || !read_char(&rest, '.'))

@@ -27,8 +27,9 @@ TYPE_IO_DECLARE(lquery); /* ltxtquery too */
 /* Consume the first label of a path. Returns false if the path is empty. */
 bool   ltree_next(slice *path, slice *label);
 size_t ltree_levels(slice path);
-/* Consume a run of label characters, which may be empty. May fail with NAME_TOO_LONG. */
-status ltree_take_label(slice *text, slice *out) MUST_CHECK;
+/* Consume a run of label characters, which may be empty. May fail with NAME_TOO_LONG.
+ * `is_newer`: SINCE_17_LTREE_LABELS applies. */
+status ltree_take_label(bool is_newer, slice *text, slice *out) MUST_CHECK;
 /* Returns a syntax error at `rest`, which is a suffix of the input text `whole`. */
 status ltree_syntax_error(const char *type, slice rest, slice whole) MUST_CHECK;
 

@@ -12,10 +12,10 @@ struct word {
     bool  by_parts, ignores_case, is_prefix;
 };
 
-static status take_word(slice *text, struct word *w)
+static status take_word(const struct sql_context *c, slice *text, struct word *w)
 {
     *w = (struct word){0};
-    TRY_RETURN(ltree_take_label(text, &w->label));
+    TRY_RETURN(ltree_take_label(dialect_reads(c, SINCE_17_LTREE_LABELS), text, &w->label));
     while (w->label.size > 0) {
         if (read_char(text, '%'))
             w->by_parts = true;
@@ -139,7 +139,7 @@ static status take_item(struct sql_context *c, slice *text, slice whole, struct 
             struct word w;
 
             TRY_RETURN(ts_maybe_yield(c));
-            TRY_RETURN(take_word(text, &w));
+            TRY_RETURN(take_word(c, text, &w));
             if (w.label.size == 0)
                 return ltree_syntax_error("lquery", *text, whole);
         } while (read_char(text, '|'));
@@ -173,7 +173,7 @@ static status put_item(struct sql_context *c, const struct item *it, struct buf 
         struct word w;
 
         TRY_RETURN(ts_maybe_yield(c));
-        TRY_RETURN(take_word(&rest, &w));
+        TRY_RETURN(take_word(c, &rest, &w));
         put_word(&w, out);
         buf_append_cstr(out, read_char(&rest, '|') ? "|" : "");
     }
@@ -206,7 +206,7 @@ static status item_matches(struct fn_call *call, const struct item *it, slice la
     for (slice rest = it->words; rest.size > 0 && !*out; read_char(&rest, '|')) {
         struct word w;
 
-        TRY_RETURN(take_word(&rest, &w));
+        TRY_RETURN(take_word(call->context, &rest, &w));
         TRY_RETURN(word_matches(call, &w, label, out));
     }
     *out = *out != it->is_negated;
@@ -268,7 +268,7 @@ slice lquery_fixed_path(struct arena *a, slice pattern)
     slice                  label;
 
     while (path.size < LTREE_LEVELS_MAX) {
-        st_clear(ltree_take_label(&pattern, &label));
+        st_clear(ltree_take_label(true, &pattern, &label));
         if (label.size == 0 || (pattern.size > 0 && !read_char(&pattern, '.')))
             break;
         buf_append_slice(&path, label);
@@ -312,7 +312,7 @@ static status parse_operand(struct parser *p, struct term **out)
         t->operation = '!';
         return parse_operand(p, &t->right);
     }
-    TRY_RETURN(take_word(&p->rest, &t->word));
+    TRY_RETURN(take_word(p->c, &p->rest, &t->word));
     return t->word.label.size > 0 ? STATUS_OK : bad_query();
 }
 

@@ -158,3 +158,8 @@ create database plain template template0 locale 'C' encoding 'UTF8';
 select upper('é'), 'é' ~ '\w', '"É"'::jsonb @@ '$ like_regex "é" flag "i"', to_tsvector('simple', 'ÉCOLE'), datcollate, datctype from pg_database where datname = 'plain';
 \connect template1
 drop database plain;
+
+-- Labels of ltree
+create extension ltree;
+select 'blog.my-post'::ltree ~ '*.my-p*', 'a-b'::ltree @ 'a-b & !c', nlevel(repeat('a', 1000)::ltree), 'a-b'::ltree > 'a.b';
+select repeat('a', 1001)::ltree is null;
