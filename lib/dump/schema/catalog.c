@@ -367,6 +367,11 @@ static const struct section_kind {
     {"memberships", take_memberships},
 };
 
+static const char *or_empty(const char *array)
+{
+    return array != NULL ? array : "{}";
+}
+
 /* The request is not in parameters, because a replication connection takes only simple queries. */
 static void put_first_tables(const struct reading *r, int version, struct buf *query)
 {
@@ -375,10 +380,13 @@ static void put_first_tables(const struct reading *r, int version, struct buf *q
     buf_printf(
         query,
         "WITH request AS (SELECT %s::oid[] AS tables, %s AS roles, %s AS with_large_objects, "
-        "'%s'::oid[] AS confined), %s%s",
+        "'%s'::oid[] AS confined, '%s'::oid[] AS classes, '%s'::oid[] AS objects, "
+        "'%s'::oid[] AS bare, %s::text AS tenant), %s%s",
         request->tables != NULL ? arena_printf(r->arena, "'%s'", request->tables) : "NULL",
         request->with_roles ? "true" : "false", request->with_large_objects ? "true" : "false",
-        request->confined_roles != NULL ? request->confined_roles : "{}",
+        or_empty(request->confined_roles), or_empty(request->omissions.classes),
+        or_empty(request->omissions.objects), or_empty(request->omissions.bare_roles),
+        request->tenant != NULL ? request->tenant : "NULL",
         r->has_placement ? "" : postgresql_catalog,
         request->without_passwords ? roles_without_passwords : "");
     for (size_t i = 0; i < ARRAY_LEN(catalog_versions); i++)

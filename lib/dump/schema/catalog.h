@@ -8,15 +8,26 @@
 #include "base/arena.h"
 #include "base/buf.h"
 
+/* Arrays of OIDs. Each may be NULL. */
+struct schema_omissions {
+    /* Objects, as in pg_depend, with all that belongs to them. No other object may need them. The
+     * privileges of these roles are omitted too. */
+    const char *classes, *objects;
+    /* Roles that have no attributes, settings, memberships, or privileges on the server's objects. */
+    const char *bare_roles;
+};
+
 struct schema_request {
     /* OIDs as an array, "{16400,16402}"; NULL: the whole database; "{}": the database without its
      * objects. */
-    const char *tables;
-    bool        with_roles, for_postgresql;
-    bool        needs_all_memberships; /* fail instead of omitting one with a note */
-    bool        with_large_objects;    /* only of a whole database; they count as data */
+    const char             *tables;
+    bool                    with_roles, for_postgresql;
+    bool                    needs_all_memberships; /* fail instead of omitting one with a note */
+    bool                    with_large_objects; /* only of a whole database; they count as data */
     /* The OIDs of roles whose settings are to apply only in this database; 0 is ALL. May be NULL. */
-    const char *confined_roles;
+    const char             *confined_roles;
+    struct schema_omissions omissions;
+    const char *tenant; /* of the roles that the dump creates, as an SQL literal; may be NULL */
     bool        without_passwords; /* which only a superuser can read */
     bool lists_refusals; /* instead of failing at the first; the script may then be invalid */
     /* Replaces PQexec(), unless it is NULL. *out belongs to the caller, also after an error. */

@@ -7,15 +7,23 @@ WITH wanted AS (SELECT tables, tables IS NULL AS everything, roles, with_large_o
     -- An expression that matches may name a type, relation or function that comes later, so it is added after all of them.
     '::(reg|"|\w+\.)|\.(\w+|"([^"]|"")*")\(|OPERATOR\(' AS looks_ahead,
     'default_to_database_primary_region(gateway_region())' AS default_region FROM request),
-members AS (SELECT classid, objid FROM pg_depend WHERE deptype = 'e'),
-user_schemas AS (SELECT * FROM pg_namespace WHERE nspname !~ '^(pg_|(information_schema|linera_catalog|linera_restore)$)'),
+omitted AS (SELECT classid, objid FROM request, unnest(classes, objects) o (classid, objid)),
+bare_roles AS (SELECT unnest(bare) AS oid FROM request),
+absent_roles AS (SELECT objid AS oid FROM omitted WHERE classid = 'pg_authid'::regclass),
+-- What no section creates: the members of extensions, and what the request leaves out.
+members AS (SELECT classid, objid FROM pg_depend WHERE deptype = 'e' UNION ALL TABLE omitted),
+extensions AS (SELECT e.* FROM pg_extension e, wanted
+    WHERE everything AND oid >= 16384 AND oid NOT IN (SELECT objid FROM omitted WHERE classid = 'pg_extension'::regclass)),
+user_schemas AS (SELECT * FROM pg_namespace WHERE nspname !~ '^(pg_|(information_schema|linera_catalog|linera_restore)$)'
+    AND oid NOT IN (SELECT objid FROM omitted WHERE classid = 'pg_namespace'::regclass)),
 schemas AS (SELECT s.* FROM user_schemas s, wanted WHERE everything),
 this_database AS (SELECT d.* FROM pg_database d, wanted WHERE coalesce(cardinality(tables), 0) = 0 AND datname = current_database()),
 -- A tenant's database is dumped without the roles of other tenants.
 neighbours AS (
     SELECT setrole FROM pg_db_role_setting, unnest(setconfig) o WHERE o LIKE 'linera.tenant=%' AND o <> (
         SELECT own FROM pg_db_role_setting JOIN pg_database ON datdba = setrole, unnest(setconfig) own
-        WHERE datname = current_database() AND own LIKE 'linera.tenant=%' LIMIT 1)),
+        WHERE datname = current_database() AND own LIKE 'linera.tenant=%' LIMIT 1)
+    UNION ALL TABLE absent_roles UNION ALL TABLE bare_roles),
 owned AS (
     SELECT objid AS sequence, refobjid AS relation, refobjsubid AS attnum, deptype = 'i' AS is_identity
     FROM pg_depend JOIN pg_sequence ON seqrelid = objid
@@ -93,12 +101,15 @@ constraints AS (
             ELSE definition END AS definition
     FROM (SELECT *, pg_get_constraintdef(oid) AS definition FROM pg_constraint) c LEFT JOIN relations r ON r.oid = conrelid
         LEFT JOIN types t ON t.oid = contypid LEFT JOIN classes i ON i.oid = conindid, wanted
-    WHERE contype <> 't' AND (r.oid IS NOT NULL OR t.oid IS NOT NULL)
+    WHERE contype <> 't' AND (r.oid IS NOT NULL OR t.oid IS NOT NULL) AND c.oid NOT IN (SELECT objid FROM omitted WHERE classid = 'pg_constraint'::regclass)
         -- These come from their parent. A partition needs the parent's first checks to be attached.
         AND (conislocal OR contype NOT IN ('c', 'f') OR (
             (conparentid, conrelid) NOT IN (SELECT oid, conrelid FROM pg_constraint) AND conrelid NOT IN (
                 SELECT oid FROM children WHERE NOT (is_partition AND contype = 'c' AND convalidated AND definition !~ looks_ahead))))),
-triggers AS (SELECT g.*, r.name AS table_name, r.only_name FROM pg_trigger g JOIN relations r ON r.oid = tgrelid WHERE NOT tgisinternal),
+triggers AS (SELECT g.*, r.name AS table_name, r.only_name FROM pg_trigger g JOIN relations r ON r.oid = tgrelid
+    WHERE NOT tgisinternal AND g.oid NOT IN (SELECT objid FROM omitted WHERE classid = 'pg_trigger'::regclass)),
+policies AS (SELECT p.*, r.name FROM pg_policy p JOIN relations r ON r.oid = polrelid
+    WHERE p.oid NOT IN (SELECT objid FROM omitted WHERE classid = 'pg_policy'::regclass)),
 view_uses AS (
     SELECT DISTINCT ev_class AS id, refclassid, refobjid FROM pg_rewrite w JOIN pg_depend ON classid = 'pg_rewrite'::regclass AND objid = w.oid
     WHERE rulename = '_RETURN' AND refobjid <> ev_class),
@@ -130,7 +141,8 @@ settings AS (
         ELSE quote_literal(option_value) END) AS clause
     FROM (SELECT setdatabase, setrole, n, split_part(o, '=', 1) AS option_name, substr(o, strpos(o, '=') + 1) AS option_value
         FROM pg_db_role_setting, unnest(setconfig) WITH ORDINALITY u (o, n)
-        WHERE o NOT LIKE 'linera.tenant=%' AND (setrole <> 0 OR o !~ '^linera\.(dialect|locale)=')) s, wanted
+        WHERE o NOT LIKE 'linera.tenant=%' AND (setrole <> 0 OR o !~ '^linera\.(dialect|locale)=')
+            AND setrole NOT IN (TABLE absent_roles UNION ALL TABLE bare_roles)) s, wanted
     WHERE setdatabase IN (SELECT oid FROM this_database) OR (setdatabase = 0 AND roles AND setrole NOT IN (TABLE neighbours)
         AND NOT (setrole = ANY (confined) AND (setrole, option_name) IN (
             SELECT setrole, split_part(o, '=', 1) FROM pg_db_role_setting JOIN this_database d ON d.oid = setdatabase, unnest(setconfig) o)))),
@@ -158,14 +170,14 @@ UNION ALL SELECT format('%s is of a kind that this program does not support', wh
             UNION SELECT classid, objid FROM pg_shdepend WHERE dbid IN (SELECT oid FROM this_database)
             UNION SELECT classoid, objoid FROM pg_description
             UNION SELECT 'pg_foreign_data_wrapper'::regclass, oid FROM pg_foreign_data_wrapper
-            EXCEPT SELECT classid, objid FROM pg_depend WHERE deptype IN ('e', 'i')) o
+            EXCEPT SELECT classid, objid FROM pg_depend WHERE deptype IN ('e', 'i') EXCEPT TABLE omitted) o
         WHERE everything AND objid >= 16384 AND classid::regclass::text NOT IN ('pg_attrdef', 'pg_class', 'pg_collation', 'pg_constraint',
             'pg_default_acl', 'pg_extension', 'pg_namespace', 'pg_policy', 'pg_proc', 'pg_rewrite', 'pg_statistic_ext', 'pg_ts_config', 'pg_ts_dict',
             'pg_trigger', 'pg_type', 'pg_operator', 'pg_cast', 'pg_publication', 'pg_publication_rel', 'pg_publication_namespace', 'pg_subscription',
             'pg_largeobject', 'pg_event_trigger')
     UNION ALL SELECT 'function ' || name FROM routines WHERE prokind <> 'a' AND prolang NOT IN (SELECT oid FROM pg_language WHERE lanpltrusted)
     UNION ALL SELECT 'aggregate ' || name FROM routines r JOIN pg_aggregate ON aggfnoid = r.oid WHERE aggkind <> 'n'
-    UNION ALL SELECT 'a security label' FROM pg_seclabel) unknown
+    UNION ALL SELECT 'a security label' FROM pg_seclabel WHERE (classoid, objoid) NOT IN (TABLE omitted)) unknown
 ORDER BY 1
 
 --@ memberships: those that the dialect 15 cannot express
@@ -200,12 +212,17 @@ FROM this_database WHERE current_setting('server_version_num')::int >= 170000
 
 --@ roles: a role that exists in the target keeps its attributes and its password
 SELECT format(E'SELECT %L\nWHERE NOT EXISTS (SELECT FROM pg_catalog.pg_roles WHERE rolname = %L)\n\\gexec',
-    concat_ws(' ', 'CREATE ROLE', quote_ident(rolname), CASE WHEN rolsuper THEN 'SUPERUSER' END, CASE WHEN NOT rolinherit THEN 'NOINHERIT' END,
-        CASE WHEN rolcreaterole THEN 'CREATEROLE' END, CASE WHEN rolcreatedb THEN 'CREATEDB' END, CASE WHEN rolcanlogin THEN 'LOGIN' END,
-        CASE WHEN rolreplication THEN 'REPLICATION' END, CASE WHEN rolbypassrls THEN 'BYPASSRLS' END,
-        'CONNECTION LIMIT ' || nullif(rolconnlimit, -1), 'PASSWORD ' || quote_literal(rolpassword),
-        'VALID UNTIL ' || quote_literal(rolvaliduntil::text)), rolname) AS sql
-FROM pg_authid WHERE rolname !~ '^pg_' AND oid NOT IN (TABLE neighbours) ORDER BY rolname
+    concat('CREATE ROLE ', quote_ident(rolname), ' ' || nullif(attributes, ''),
+        format('; ALTER ROLE %I SET linera.tenant TO ', rolname) || quote_literal(tenant)), rolname) AS sql
+FROM request, (
+    SELECT rolname, concat_ws(' ', CASE WHEN rolsuper THEN 'SUPERUSER' END, CASE WHEN NOT rolinherit THEN 'NOINHERIT' END,
+            CASE WHEN rolcreaterole THEN 'CREATEROLE' END, CASE WHEN rolcreatedb THEN 'CREATEDB' END, CASE WHEN rolcanlogin THEN 'LOGIN' END,
+            CASE WHEN rolreplication THEN 'REPLICATION' END, CASE WHEN rolbypassrls THEN 'BYPASSRLS' END,
+            'CONNECTION LIMIT ' || nullif(rolconnlimit, -1), 'PASSWORD ' || quote_literal(rolpassword),
+            'VALID UNTIL ' || quote_literal(rolvaliduntil::text)) AS attributes
+        FROM pg_authid WHERE rolname !~ '^pg_' AND oid NOT IN (TABLE neighbours)
+    UNION ALL SELECT rolname, '' FROM pg_authid JOIN bare_roles USING (oid)) r
+ORDER BY rolname
 
 --@ roles: memberships. Each comes after the one that gives its grantor ADMIN OPTION.
 , depths AS (
@@ -223,7 +240,8 @@ SELECT concat(format('GRANT %I TO %I', r.rolname, m.rolname), ' WITH ' || nullif
 FROM pg_auth_members a LEFT JOIN depths USING (roleid, grantor)
     JOIN pg_roles r ON r.oid = roleid JOIN pg_roles m ON m.oid = member
     LEFT JOIN pg_roles g ON g.oid = grantor AND grantor <> 10 -- the target may have another bootstrap superuser
-WHERE m.rolname !~ '^pg_' AND m.oid NOT IN (TABLE neighbours) AND r.oid NOT IN (TABLE neighbours)
+        AND grantor NOT IN (TABLE absent_roles UNION ALL TABLE bare_roles)
+WHERE m.rolname !~ '^pg_' AND m.oid NOT IN (TABLE neighbours) AND r.oid NOT IN (TABLE neighbours EXCEPT TABLE bare_roles)
     AND (roleid, member) NOT IN (TABLE restricted_memberships) ORDER BY depth NULLS FIRST, 1
 
 --@ roles: a tenant's roles are confined before any query runs as them
@@ -249,8 +267,7 @@ SELECT name, own, sql FROM set_statements WHERE is_early ORDER BY owner, n
 --@ before: schemas, extensions, collations, text search, sequences
 SELECT sql FROM (
     SELECT 1 AS step, format('CREATE SCHEMA %I', nspname) AS sql FROM schemas WHERE nspname <> 'public'
-    UNION ALL SELECT 2, format('CREATE EXTENSION IF NOT EXISTS %I WITH SCHEMA %s', extname, extnamespace::regnamespace)
-        FROM pg_extension, wanted WHERE everything AND oid >= 16384
+    UNION ALL SELECT 2, format('CREATE EXTENSION IF NOT EXISTS %I WITH SCHEMA %s', extname, extnamespace::regnamespace) FROM extensions
     UNION ALL SELECT 3, format('CREATE COLLATION %s (%s%s)', name, CASE collprovider
             WHEN 'i' THEN format('provider = icu, locale = %L', colliculocale)
             ELSE format('provider = libc, lc_collate = %L, lc_ctype = %L', collcollate, collctype) END,
@@ -503,7 +520,7 @@ SELECT sql FROM (
             ' FOR ' || CASE polcmd WHEN 'r' THEN 'SELECT' WHEN 'a' THEN 'INSERT' WHEN 'w' THEN 'UPDATE' WHEN 'd' THEN 'DELETE' END,
             (SELECT ' TO ' || string_agg(o::regrole::text, ', ' ORDER BY n) FROM unnest(polroles) WITH ORDINALITY u (o, n) WHERE o <> 0),
             ' USING (' || pg_get_expr(polqual, polrelid) || ')', ' WITH CHECK (' || pg_get_expr(polwithcheck, polrelid) || ')')
-        FROM pg_policy JOIN relations r ON r.oid = polrelid
+        FROM policies
     UNION ALL SELECT 10, format('ALTER TABLE %s ENABLE ROW LEVEL SECURITY', name) FROM relations WHERE relrowsecurity
     UNION ALL SELECT 10, format('ALTER TABLE %s FORCE ROW LEVEL SECURITY', name) FROM relations WHERE relforcerowsecurity) s
 ORDER BY step, sql
@@ -529,10 +546,10 @@ SELECT format('COMMENT ON %s IS %L', what, description) AS sql FROM (
     UNION ALL SELECT 'pg_class'::regclass, attrelid, attnum, format('COLUMN %s.%I', table_name, attname) FROM columns
     UNION ALL SELECT 'pg_type'::regclass, oid, 0, kind || ' ' || name FROM types
     UNION ALL SELECT 'pg_namespace'::regclass, oid, 0, format('SCHEMA %I', nspname) FROM schemas
-    UNION ALL SELECT 'pg_extension'::regclass, oid, 0, format('EXTENSION %I', extname) FROM pg_extension, wanted WHERE everything AND oid >= 16384
+    UNION ALL SELECT 'pg_extension'::regclass, oid, 0, format('EXTENSION %I', extname) FROM extensions
     UNION ALL SELECT 'pg_constraint'::regclass, oid, 0, format('CONSTRAINT %I ON %s%s', conname, CASE conrelid WHEN 0 THEN 'DOMAIN ' END, owner_name)
         FROM constraints
-    UNION ALL SELECT 'pg_policy'::regclass, p.oid, 0, format('POLICY %I ON %s', polname, name) FROM pg_policy p JOIN relations r ON r.oid = polrelid
+    UNION ALL SELECT 'pg_policy'::regclass, oid, 0, format('POLICY %I ON %s', polname, name) FROM policies
     UNION ALL SELECT 'pg_rewrite'::regclass, w.oid, 0, format('RULE %I ON %s', rulename, name) FROM pg_rewrite w JOIN relations r ON r.oid = ev_class
     UNION ALL SELECT 'pg_trigger'::regclass, oid, 0, format('TRIGGER %I ON %s', tgname, table_name) FROM triggers
     UNION ALL SELECT 'pg_constraint'::regclass, tgconstraint, 0, format('CONSTRAINT %I ON %s', tgname, table_name) FROM triggers
@@ -560,7 +577,8 @@ SELECT sql FROM (
 ORDER BY step, sql
 
 --@ after: privileges, as the difference from a new object's defaults. A grantor needs the schema and its own grant first.
-, lasting AS (SELECT oid FROM pg_namespace, wanted WHERE everything AND nspname !~ '^(pg_temp_|linera_restore$)'),
+, lasting AS (SELECT oid FROM pg_namespace, wanted WHERE everything AND nspname !~ '^(pg_temp_|linera_restore$)'
+    AND oid NOT IN (SELECT objid FROM omitted WHERE classid = 'pg_namespace'::regclass)),
 granted AS (
     SELECT oid, oid::regclass::text AS name, relkind, relowner, relacl FROM pg_class
     WHERE relnamespace IN (SELECT oid FROM lasting) OR oid IN (SELECT oid FROM relations)),
@@ -582,26 +600,27 @@ objects AS (
     UNION ALL SELECT 5, 0, oid, 0, 't', format('TABLESPACE %I', spcname), NULL, spcowner, spcacl FROM pg_tablespace, wanted WHERE roles
     UNION ALL SELECT 5, 0, oid, 0, 'p', format('PARAMETER %I', parname), NULL, 10, paracl FROM pg_parameter_acl, wanted WHERE roles),
 lists AS (
-    SELECT step, '' AS prefix, what, attname, owner, acl, CASE
+    SELECT step, '' AS prefix, what, attname, owner, acl, type = 'p' OR objoid < 16384 AND step > 1 AND what <> 'SCHEMA public' AS is_builtin, CASE
             WHEN what = 'SCHEMA public' THEN acldefault('n', owner) || makeaclitem(0, owner, 'USAGE', false)
             -- The server does not tell what an extension begins with. No list has this item, so PUBLIC gets a REVOKE and all get their GRANT.
             WHEN initprivs IS NULL AND objsubid = 0 AND (classoid, objoid) IN (SELECT classid, objid FROM members)
                 THEN ARRAY[makeaclitem(0, owner, 'CREATE', false)]
             ELSE coalesce(initprivs, acldefault(type::"char", owner)) END AS initial
-        FROM objects LEFT JOIN pg_init_privs USING (classoid, objoid, objsubid) WHERE acl IS NOT NULL
+        FROM objects LEFT JOIN pg_init_privs USING (classoid, objoid, objsubid) WHERE acl IS NOT NULL AND (classoid, objoid) NOT IN (TABLE omitted)
     UNION ALL SELECT 6, concat('ALTER DEFAULT PRIVILEGES FOR ROLE ', defaclrole::regrole,
                 ' IN SCHEMA ' || nullif(defaclnamespace, 0)::regnamespace, ' '),
             CASE defaclobjtype WHEN 'r' THEN 'TABLES' WHEN 'S' THEN 'SEQUENCES' WHEN 'f' THEN 'FUNCTIONS' WHEN 'T' THEN 'TYPES'
-                WHEN 'n' THEN 'SCHEMAS' END, NULL, defaclrole, defaclacl,
+                WHEN 'n' THEN 'SCHEMAS' END, NULL, defaclrole, defaclacl, false,
             CASE defaclnamespace WHEN 0 THEN acldefault(replace(defaclobjtype::text, 'S', 's')::"char", defaclrole) ELSE '{}' END
-        FROM pg_default_acl, wanted WHERE everything),
+        FROM pg_default_acl, wanted WHERE everything AND defaclrole NOT IN (TABLE absent_roles UNION ALL TABLE bare_roles)
+            AND (defaclnamespace = 0 OR defaclnamespace IN (SELECT oid FROM lasting))),
 changes AS (
-    SELECT step, prefix, what, attname, owner, false AS is_grant, n, grantor, grantee, false AS is_grantable, 'ALL' AS privileges
+    SELECT step, prefix, what, attname, owner, false AS is_grant, n, grantor, grantee, false AS is_grantable, is_builtin, 'ALL' AS privileges
         FROM lists, unnest(initial) WITH ORDINALITY u (item, n), aclexplode(ARRAY[item]) WHERE NOT item = ANY (acl)
-    UNION SELECT step, prefix, what, attname, owner, true, n, grantor, grantee, is_grantable,
+    UNION SELECT step, prefix, what, attname, owner, true, n, grantor, grantee, is_grantable, is_builtin,
             string_agg(concat(privilege_type, ' (' || quote_ident(attname) || ')'), ', ' ORDER BY privilege_type)
         FROM lists, unnest(acl) WITH ORDINALITY u (item, n), aclexplode(ARRAY[item]) WHERE NOT item = ANY (initial)
-        GROUP BY 1, 2, 3, 4, 5, 7, 8, 9, 10)
+        GROUP BY 1, 2, 3, 4, 5, 7, 8, 9, 10, 11)
 SELECT 'a privilege on ' || what AS name, what ~ '^(FUNCTION linera_|PARAMETER "linera\.)' AS own,
     concat(CASE WHEN grantor <> owner THEN format(E'SET ROLE %s;\n', grantor::regrole) END,
     CASE step WHEN 1 THEN format(on_database, head, tail) ELSE head || tail END,
@@ -609,6 +628,7 @@ SELECT 'a privilege on ' || what AS name, what ~ '^(FUNCTION linera_|PARAMETER "
 FROM (SELECT *, concat(prefix, CASE WHEN is_grant THEN 'GRANT ' ELSE 'REVOKE ' END, privileges, ' ON ', what) AS head,
     concat(CASE WHEN is_grant THEN ' TO ' ELSE ' FROM ' END, CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END,
         CASE WHEN is_grantable THEN ' WITH GRANT OPTION' END) AS tail FROM changes) c, wanted
+WHERE grantee NOT IN (TABLE absent_roles) AND NOT (is_builtin AND grantee IN (TABLE bare_roles))
 ORDER BY step, prefix, what, attname, is_grant, n, is_grantable
 
 --@ refresh: an unpopulated view is populated temporarily if a populated one reads it

@@ -26,13 +26,20 @@ static status read_statements(struct arena *a, struct script *s, struct definiti
     }
 }
 
-status definitions_read(struct arena *a, FILE *file, struct definitions *out)
+status definitions_read_in_order(struct arena *a, FILE *file, struct definitions *out)
 {
     struct script s = {.file = file};
 
     *out = (struct definitions){0};
     status st = read_statements(a, &s, out);
     script_deinit(&s);
+    return st;
+}
+
+status definitions_read(struct arena *a, FILE *file, struct definitions *out)
+{
+    status st = definitions_read_in_order(a, file, out);
+
     sort_stable(NULL, out->items, out->count, sizeof *out->items, sort_compare_cstr, NULL);
     return st;
 }

@@ -16,6 +16,8 @@ struct definitions {
 /* Read the definitions from a dump written by linera-dump. *out is zeroed first, and allocated in
  * the arena. */
 status definitions_read(struct arena *a, FILE *file, struct definitions *out) MUST_CHECK;
+/* The same in the order of the dump. */
+status definitions_read_in_order(struct arena *a, FILE *file, struct definitions *out) MUST_CHECK;
 
 /* Append each statement that differs: a line that only `from` has begins with "-", one that only
  * `to` has with "+", and the others with a space. Nothing is appended if the two are equal. */
