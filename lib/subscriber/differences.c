@@ -1,6 +1,7 @@
 /* With the option compare_schemas, a subscription lists the tables, parents and columns that only
  * one of its two databases has, and the tables that are not streamed. The stream does not show
- * those, so a standby would lose them unnoticed. */
+ * those, so a standby would lose them unnoticed. A migration may leave tables out: only those in its
+ * view `relations` count, on each side that has the view. */
 #include "base/sort.h"
 #include "sql/catalog/named/publication.h"
 #include "sql/table/table.h"
@@ -22,16 +23,19 @@ enum {
     "JOIN pg_namespace n ON n.oid = relnamespace "                                                 \
     "WHERE relkind IN ('r', 'p') AND c.oid >= 16384 AND relpersistence <> 't' "                    \
     "AND nspname <> '" OWN_SCHEMA "' AND c.oid NOT IN "                                            \
-    "(SELECT objid FROM pg_depend WHERE classid = 'pg_class'::regclass AND deptype = 'e')) "       \
+    "(SELECT objid FROM pg_depend WHERE classid = 'pg_class'::regclass AND deptype = 'e')%s) "     \
     "SELECT nspname, relname, 't'::text FROM t "                                                   \
     "UNION ALL SELECT nspname, relname, 'c' || attname FROM t "                                    \
     "JOIN pg_attribute ON attrelid = t.oid AND attnum > 0 AND NOT attisdropped "                   \
     "UNION ALL SELECT t.nspname, t.relname, 'p' || p.nspname || '.' || p.relname FROM t "          \
     "JOIN pg_inherits ON inhrelid = t.oid JOIN t p ON p.oid = inhparent "                          \
     "UNION ALL SELECT 'pg_catalog', 'pg_largeobject', 't' "                                        \
-    "WHERE EXISTS (TABLE pg_largeobject_metadata) "                                                \
+    "WHERE EXISTS (TABLE pg_largeobject_metadata)%s "                                              \
     "UNION ALL SELECT schemaname, tablename, 's' FROM pg_publication_tables "                      \
     "WHERE pubname IN (%s); COMMIT"
+
+#define RELATIONS     "SELECT oid FROM " OWN_SCHEMA ".relations"
+#define HAS_RELATIONS "SELECT 1 WHERE to_regclass('" OWN_SCHEMA ".relations') IS NOT NULL"
 
 /* linera-admin migrate stores the digest whenever it has compared all definitions. */
 #define HAS_DIGEST "SELECT 1 WHERE to_regprocedure('" OWN_SCHEMA ".digest()') IS NOT NULL"
@@ -55,6 +59,7 @@ struct comparison {
     struct arena        *a;
     struct source_rows   rows;
     struct hmap          unmatched; /* the source's facts -> their rows */
+    struct umap          moving;    /* the OIDs in this side's view; empty: it has none */
     struct difference   *found;
     size_t               count, capacity;
 };
@@ -116,18 +121,50 @@ static void match_table(struct comparison *x, struct sql_context *c, const char 
             match(x, schema, t, HAS_COLUMN, t->columns[i].name);
 }
 
+/* Only a migration owns that schema. Elsewhere, any role could have written its objects. */
+static bool is_migration(const subscription_record *r)
+{
+    return r->n_publications == 1 && strcmp(r->publications[0], OWN_SCHEMA) == 0;
+}
+
+static status take_moving(void *comparison, const struct batch *b)
+{
+    struct comparison *x = comparison;
+
+    for (size_t i = 0; i < batch_live_count(b); i++)
+        umap_put(&x->moving, (uint32_t)b->columns[0].values[batch_live_row(b, i)].i, x);
+    return STATUS_OK;
+}
+
+/* The view runs as its owner. The added 0 distinguishes an empty view from a missing one. */
+static status read_moving(struct comparison *x, struct sql_context *c)
+{
+    const struct table_desc *view;
+    struct background_sql    sql = {RELATIONS " UNION ALL SELECT 0", .sink = take_moving,
+                                    .sink_arg = x};
+
+    TRY_RETURN(catalog_table_by_name(c->catalog, OWN_SCHEMA, "relations", &view));
+    if (view == NULL)
+        return STATUS_OK;
+    c->user_oid = view->owner_oid;
+    return background_execute(c, &sql, NULL);
+}
+
 static status match_tables(struct sql_context *c, struct arena *a, void *comparison)
 {
     struct comparison        *x = comparison;
     const struct table_desc **tables;
     size_t                    count;
 
+    if (is_migration(x->w->record))
+        TRY_RETURN(read_moving(x, c));
     TRY_RETURN(catalog_list_tables(c->catalog, a, &tables, &count));
     for (size_t i = 0; i < count; i++) {
         const char *schema =
             table_is_publishable(tables[i]) ? table_schema_name(c, tables[i]) : NULL;
 
-        if (schema != NULL && strcmp(schema, OWN_SCHEMA) != 0)
+        if (schema != NULL && strcmp(schema, OWN_SCHEMA) != 0 &&
+            (!umap_has(&x->moving, 0) || umap_has(&x->moving, tables[i]->oid)))
             match_table(x, c, schema, tables[i]);
         TRY_RETURN(sql_maybe_yield(c));
     }
@@ -163,14 +200,11 @@ static int compare_differences(const void *a, const void *b, UNUSED void *ctx)
     return x->kind != y->kind ? (int)x->kind - (int)y->kind : strcmp(x->text, y->text);
 }
 
-/* Only a migration owns that schema. Elsewhere, any role of the source could have written the
- * function. */
 static status find_other_changes(struct comparison *x, struct source *s)
 {
-    const subscription_record *r = x->w->record;
-    struct source_rows         has_digest = {.width = 1}, has_changed = {.width = 1};
+    struct source_rows has_digest = {.width = 1}, has_changed = {.width = 1};
 
-    if (x->count > 0 || r->n_publications != 1 || strcmp(r->publications[0], OWN_SCHEMA) != 0)
+    if (x->count > 0 || !is_migration(x->w->record))
         return STATUS_OK;
     TRY_RETURN(source_begin_transaction(s, x->a, NULL));
     TRY_RETURN(source_query(s, x->a, HAS_DIGEST, &has_digest));
@@ -186,11 +220,21 @@ static status compare(struct comparison *x, struct source *s)
 {
     struct apply_worker      *w = x->w;
     struct background_options o = {w->step->database_oid, .read_only = true, .runs_once = true};
+    struct source_rows        has_relations = {.width = 1};
     const char               *publications =
         source_quote_list(x->a, '\'', w->record->publications, w->record->n_publications);
 
     TRY_RETURN(source_begin_transaction(s, x->a, NULL));
-    TRY_RETURN(source_query(s, x->a, arena_printf(x->a, SOURCE_FACTS, publications), &x->rows));
+    if (is_migration(w->record))
+        TRY_RETURN(source_query(s, x->a, HAS_RELATIONS, &has_relations));
+    /* Such a migration copies unlogged tables and large objects itself. */
+    const char *facts = has_relations.count > 0
+                            ? arena_printf(x->a, SOURCE_FACTS,
+                                           " AND relpersistence = 'p' AND c.oid IN (" RELATIONS ")",
+                                           " AND false", publications)
+                            : arena_printf(x->a, SOURCE_FACTS, "", "", publications);
+
+    TRY_RETURN(source_query(s, x->a, facts, &x->rows));
     for (char **row = x->rows.cells; row < x->rows.cells + 3 * x->rows.count; row += 3) {
         hmap_put(&x->unmatched, key_of(x->a, row[0], row[1], row[2][0], row[2] + 1), row);
         yield_if_due(w->env);
@@ -214,7 +258,9 @@ static status compare_once(struct apply_worker *w, struct source *s)
     status                      st;
 
     hmap_init(&x.unmatched, arena_heap(a));
+    umap_init(&x.moving, arena_heap(a));
     st = compare(&x, s);
+    umap_deinit(&x.moving);
     hmap_deinit(&x.unmatched);
     return st;
 }
