@@ -7,7 +7,7 @@ function __linera_admin_words
     for word in (commandline -opc)[2..]
         if test -n "$option"
             set option ''
-        else if contains -- $word --accept --add --advertise-source --advertise-target --after --application --as-of --at --backup --backup-credentials --by --certs --class --connection-limit --cpu-weight --database --dbname --duration --every --format --from --full-every --host --http --in --interval --into --keep-daily --keep-hourly --keep-last --keep-monthly --keep-weekly --keep-within --keep-yearly --key --limit --lines --margin --max-connections --max-disk --max-history --max-memory --max-pause --node --note --of --only --out --outcome --password-file --peer --pg-dump --port --public-key --remove --schema --search --slower-than --sort --source --state --statement --switch --table --target --timeout --to --tolerance --url --user --uses --valid --valid-until --window -F -U -n -t
+        else if contains -- $word --accept --add --advertise-source --advertise-target --after --application --as-of --at --backup --backup-credentials --by --certs --class --connection-limit --cpu-weight --database --dbname --duration --every --exclude --exclude-extension --exclude-role --exclude-schema --exclude-table --format --from --full-every --host --http --in --interval --into --keep-daily --keep-hourly --keep-last --keep-monthly --keep-weekly --keep-within --keep-yearly --key --limit --lines --margin --max-connections --max-disk --max-history --max-memory --max-pause --node --note --of --only --out --outcome --password-file --peer --pg-dump --port --public-key --remove --schema --search --slower-than --sort --source --state --statement --switch --table --target --timeout --to --tolerance --url --user --uses --valid --valid-until --window -F -U -n -t
             set option $word
         else if not string match -q -- '-*' $word
             set place $place(string replace -a -- / . $word)/
@@ -35,7 +35,7 @@ function __linera_admin_words
         case 'key/'; set found 'list rotate'
         case 'audit/'; set found 'tail verify'
         case 'upgrade/'; set found 'status canary finalize'
-        case 'migrate/'; set found 'check start status verify cutover rollback promote finish'
+        case 'migrate/'; set found 'check start status verify sync cutover rollback promote finish'
         case 'session/'; set found 'list cancel kill'
         case 'check/'; set found 'disk'
         case 'debug/'; set found 'zip'
@@ -170,10 +170,11 @@ function __linera_admin_words
         case 'upgrade/canary/*--peer'; set found ':node list'
         case 'upgrade/canary/*-'; set found '--duration --peer --tolerance --margin --drain'
         case 'upgrade/canary/'; set found ':node list'
-        case 'migrate/check/*-'; set found '--source --target --advertise-source --advertise-target --pg-dump --one-way --accept'
-        case 'migrate/start/*-'; set found '--source --target --advertise-source --advertise-target --pg-dump --one-way --accept'
+        case 'migrate/check/*-'; set found '--source --target --advertise-source --advertise-target --exclude-schema --exclude-table --exclude-extension --exclude-role --exclude --pg-dump --one-way --accept'
+        case 'migrate/start/*-'; set found '--source --target --advertise-source --advertise-target --exclude-schema --exclude-table --exclude-extension --exclude-role --exclude --pg-dump --one-way --accept'
         case 'migrate/status/*-'; set found '--source --target'
         case 'migrate/verify/*-'; set found '--source --target'
+        case 'migrate/sync/*-'; set found '--source --target --exclude-schema --exclude-table --exclude-extension --exclude-role --exclude --accept --dry-run --no-compare'
         case 'migrate/cutover/*-'; set found '--source --target --advertise-source --advertise-target --one-way --accept --no-compare --max-pause --switch'
         case 'migrate/rollback/*-'; set found '--source --target --advertise-source --advertise-target --one-way --accept --no-compare --max-pause --switch'
         case 'migrate/promote/*-'; set found '--source --target --accept --force --yes'

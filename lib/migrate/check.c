@@ -115,17 +115,17 @@ static status check_source(struct migration *m, bool is_starting, struct survey 
 {
     struct migration_side *source = &m->source;
 
-    if (source->version < VERSION_MIN)
-        return status_hint(status_new(ST_FEATURE_NOT_SUPPORTED,
-                                      "the source is older than PostgreSQL %d", VERSION_MIN),
-                           "upgrade it, or move with pg_dump or CREATE SUBSCRIPTION");
     TRY_RETURN(RUN(source, "collation"));
     out->collation = side_copy_cell(source, 0);
     TRY_RETURN(RUN(source, "encoding"));
     out->encoding = side_copy_cell(source, 0);
     if (!source->is_superuser) {
+        bool had_errors = m->has_errors;
+
+        m->has_errors = false;
         TRY_RETURN(findings_add(source, STEP("privilege_findings")));
-        m->lacks_privileges = m->has_errors; /* these are the first findings */
+        m->lacks_privileges = m->has_errors;
+        m->has_errors |= had_errors;
     } else {
         TRY_RETURN(findings_add(source, STEP("login_findings")));
     }
@@ -140,7 +140,8 @@ static status check_source(struct migration *m, bool is_starting, struct survey 
                         "amounts of the type money would change, because they do not have two "
                         "decimal places; change those columns to numeric");
     }
-    return findings_add(source, STEP("source_findings"));
+    TRY_RETURN(findings_add(source, STEP("source_findings")));
+    return findings_add(source, STEP("pause_findings"));
 }
 
 status migration_survey(struct migration *m, bool is_starting, struct survey *out)
@@ -162,6 +163,11 @@ status migration_survey(struct migration *m, bool is_starting, struct survey *ou
     if (source->id != NULL)
         return status_hint(status_new(ST_WRONG_STATE, "the source is part of another migration"),
                            "end that with \"migrate finish\"");
+    if (source->version < VERSION_MIN)
+        return status_hint(status_new(ST_FEATURE_NOT_SUPPORTED,
+                                      "the source is older than PostgreSQL %d", VERSION_MIN),
+                           "upgrade it, or move with pg_dump or CREATE SUBSCRIPTION");
+    TRY_RETURN(choice_extend(m));
     TRY_RETURN(check_source(m, is_starting, out));
     TRY_RETURN(RUN(source, "roles"));
     TRY_RETURN(findings_add(cluster, STEP("role_findings", side_cell(source, 0))));

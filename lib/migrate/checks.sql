@@ -3,8 +3,12 @@
 
 --@ source_findings:
 SELECT 'error', name::text, problem FROM ({unpublishable}) u
-UNION ALL SELECT 'error', 'large objects', 'logical replication does not carry them; move this database with pg_dump, or store them as bytea'
-    WHERE EXISTS (SELECT FROM pg_largeobject_metadata)
+UNION ALL SELECT 'error', name, format('LineraDB has no foreign tables; leave it out with --exclude-table %L, and its wrapper with %s',
+        (SELECT t.name FROM {table_names} t WHERE t.oid = r.oid), coalesce(
+            (SELECT '--exclude-extension ' || extname FROM pg_depend JOIN pg_extension e ON e.oid = refobjid WHERE objid = w.oid AND deptype = 'e'),
+            format('--exclude %L', 'wrapper ' || fdwname)))
+    FROM {relations} r JOIN pg_foreign_table ON ftrelid = r.oid JOIN pg_foreign_server s ON s.oid = ftserver
+        JOIN pg_foreign_data_wrapper w ON w.oid = srvfdw
 UNION ALL SELECT 'warning', 'collation', format('%s of libc becomes an ICU collation, which sorts spaces and punctuation differently', locale)
     FROM {locale} l WHERE provider = 'c' AND NOT is_plain
 UNION ALL SELECT 'change', 'collation', 'its ICU rules are left out, so the order of text changes; use a database without rules'
@@ -18,12 +22,11 @@ UNION ALL SELECT 'warning', 'encoding', format('%s becomes UTF8', getdatabaseenc
 UNION ALL SELECT 'warning', name, 'a materialized view is not streamed; cutover refreshes it' FROM {relations} r WHERE relkind = 'm'
 UNION ALL SELECT 'change', format('trigger %I of %s', tgname, tgrelid::regclass),
         'it also fires for replicated rows, so the replica would repeat its effects; use ALTER TABLE ... ENABLE TRIGGER'
-    FROM pg_trigger WHERE tgenabled IN ('A', 'R') AND tgparentid = 0
+    FROM pg_trigger WHERE tgenabled IN ('A', 'R') AND tgparentid = 0 AND tgrelid IN (SELECT oid FROM {relations} r)
 UNION ALL SELECT 'error', inhrelid::regclass::text, 'it would be attached again; run ALTER TABLE ... DETACH PARTITION ... FINALIZE'
     FROM pg_inherits i WHERE (to_jsonb(i) ->> 'inhdetachpending')::boolean
 UNION ALL SELECT 'warning', 'event trigger ' || evtname, 'it fires for the migration''s own statements; if it writes, disable it until the finish'
-    FROM pg_event_trigger WHERE CASE WHEN NOT current_setting('is_superuser')::boolean THEN evtenabled IN ('O', 'A')
-        ELSE evtenabled IN ('A', 'R') AND NOT {can_skip_events} END
+    FROM {firing_events} e
 UNION ALL SELECT 'warning', name, format('constraint %I is NOT VALID, so the target gets it after the copy', conname)
     FROM {relations} r JOIN pg_constraint ON conrelid = r.oid WHERE contype = 'c' AND NOT convalidated
 UNION ALL SELECT 'warning', 'publication ' || pubname, 'it will include the tables of the schema linera_migrate, which its subscribers may lack'
@@ -34,6 +37,13 @@ UNION ALL SELECT DISTINCT 'change', 'setting ' || name,
 UNION ALL SELECT 'warning', 'subscription ' || subname, 'it is neither moved nor stopped; a cutover is refused while it is enabled'
     FROM pg_subscription WHERE subdbid = {this_database}
 ORDER BY 1, 2, 3
+
+--@ firing_events: a subquery; the application's event triggers that this session cannot suspend
+(SELECT * FROM pg_event_trigger WHERE CASE WHEN NOT current_setting('is_superuser')::boolean THEN evtenabled IN ('O', 'A')
+    ELSE evtenabled IN ('A', 'R') AND NOT {can_skip_events} END AND evtfoid NOT IN (SELECT oid FROM pg_proc WHERE proowner IN {provider_roles}))
+
+--@ own_events: their names
+SELECT string_agg(quote_ident(evtname), ', ' ORDER BY evtname) FROM {firing_events} e
 
 --@ postgresql_findings:
 SELECT 'error', object, message FROM (VALUES
@@ -83,13 +93,17 @@ UNION ALL SELECT 'error', 'role ' || m.rolname,
     UNION SELECT c.oid, format('PostgreSQL applies changes as the owner, who lacks %s', privilege)
         FROM pg_class c, unnest(ARRAY['INSERT', 'UPDATE', 'DELETE', 'TRUNCATE']) privilege
         WHERE relacl IS NOT NULL AND NOT has_table_privilege(relowner, c.oid, privilege) AND current_setting('server_version_num')::int >= 160000
+    UNION SELECT oid, format('PostgreSQL applies changes as the owner; run GRANT %s TO %I WITH SET TRUE', relowner::regrole, current_user) FROM pg_class
+        WHERE CASE WHEN current_setting('server_version_num')::int >= 160000 THEN NOT pg_has_role(relowner, 'SET') END
     UNION SELECT relid, format('PostgreSQL calls %s with an empty search_path; set one for it if it needs one', p.oid::regprocedure)
         FROM (SELECT indexrelid, indrelid FROM pg_index UNION ALL SELECT oid, conrelid FROM pg_constraint
             UNION ALL SELECT k.oid, attrelid FROM pg_constraint k JOIN pg_attribute ON atttypid = contypid AND contypid <> 0
             UNION ALL SELECT oid, adrelid FROM pg_attrdef JOIN pg_attribute ON (attrelid, attnum) = (adrelid, adnum) WHERE attgenerated <> ''
         ) u (objid, relid) JOIN pg_depend USING (objid) JOIN pg_proc p ON refclassid = 'pg_proc'::regclass AND p.oid = refobjid
         WHERE probin IS NULL AND prosrc <> '' AND concat(proconfig) !~ 'search_path='
-) p (oid, problem) USING (oid) WHERE relkind = 'r'
+) p (oid, problem) USING (oid) WHERE {is_streamed}
+UNION ALL SELECT name, 'a rollback can fail: to fill an unlogged table, this role must be allowed to set session_replication_role' FROM {relations} r
+    WHERE relkind = 'r' AND relpersistence = 'u' AND NOT current_setting('is_superuser')::boolean
 UNION ALL SELECT 'encoding', format('a rollback can fail: the target accepts characters that %s lacks', getdatabaseencoding())
     WHERE getdatabaseencoding() NOT IN ('UTF8', 'SQL_ASCII')
 UNION ALL SELECT 'setting xmloption', 'a rollback can fail: PostgreSQL will refuse XML values that are not documents'
@@ -108,8 +122,12 @@ array_remove(ARRAY[CASE WHEN rolcanlogin THEN 'LOGIN' END, CASE WHEN rolbypassrl
     CASE WHEN rolreplication OR rolsuper THEN 'REPLICATION' END, CASE WHEN rolinherit THEN 'INHERIT' END], NULL)
 
 --@ roles:
-SELECT json_agg(r) FROM (SELECT rolname AS name, {role_tenant} AS tenant, {role_powers}::text AS powers FROM pg_roles
-    WHERE rolname !~ '^pg_' AND oid NOT IN ({neighbours})) r
+SELECT json_agg(r) FROM (SELECT rolname AS name, coalesce({role_tenant}, 'linera.tenant=' || ({chosen_tenant})) AS tenant,
+        CASE WHEN oid IN ({bare_roles}) THEN ARRAY['INHERIT'] ELSE {role_powers} END::text AS powers
+    FROM pg_roles WHERE rolname !~ '^pg_' AND {arrives}) r
+
+--@ arrives: a condition on pg_roles
+(oid NOT IN ({neighbours}) OR oid IN ({bare_roles}))
 
 --@ role_findings: given the source's roles
 SELECT CASE WHEN is_other THEN 'error' WHEN gains IS NOT NULL THEN 'change' ELSE 'warning' END, 'role ' || rolname, 'it exists at the target, '
@@ -133,21 +151,21 @@ SELECT coalesce(json_object_agg(rolname, oid IN (
         UNION SELECT v.relowner FROM pg_class t, {relations} v
             WHERE t.relrowsecurity AND v.relkind IN ('v', 'm') AND (t.relforcerowsecurity OR t.relowner <> v.relowner)
         UNION SELECT relowner FROM pg_class WHERE relrowsecurity AND relforcerowsecurity)), json_build_object())
-FROM pg_roles WHERE NOT rolsuper AND oid NOT IN ({neighbours})
+FROM pg_roles WHERE NOT rolsuper AND oid NOT IN ({neighbours}) OR oid IN ({bare_roles})
 
 --@ superuser_findings: given the source's plain_roles
-SELECT CASE WHEN value::boolean THEN 'error' WHEN rolname = current_user THEN 'warning' ELSE 'change' END, 'role ' || rolname,
-    'it is a superuser only at the target'
-    || CASE WHEN value::boolean THEN ', so its members, views or functions would gain privileges; rename one of the two roles'
-        WHEN rolname = current_user THEN '' ELSE '; rename one of the two roles' END
+SELECT CASE WHEN value::boolean THEN 'error' ELSE 'change' END, 'role ' || rolname, concat('it is a superuser only at the target',
+    CASE WHEN value::boolean THEN ', so its members, views or functions would gain privileges' END, '; at the target, ',
+    CASE WHEN rolname = current_user THEN 'run CREATE ROLE dba SUPERUSER LOGIN PASSWORD ''...'', name that role in --target, and as that role ' END,
+    format('run ALTER ROLE %I RENAME TO %I', rolname, rolname || '_old'))
 FROM pg_roles JOIN json_each_text({1}) ON key = rolname WHERE rolsuper ORDER BY 2
 
 --@ memberships: a subquery
 (SELECT DISTINCT m.rolname::text AS member, r.rolname::text AS role FROM pg_auth_members JOIN pg_roles r ON r.oid = roleid JOIN pg_roles m ON m.oid = member
-WHERE m.rolname !~ '^pg_' AND m.oid NOT IN ({neighbours}))
+WHERE m.rolname !~ '^pg_' AND m.oid NOT IN ({neighbours}) AND ('role ' || r.rolname <> ALL ({choice}) OR r.oid IN ({bare_roles})))
 
 --@ all_memberships: with a row without a role for each role
-SELECT json_agg(m) FROM ({memberships} UNION ALL SELECT rolname, NULL FROM pg_roles WHERE rolname !~ '^pg_' AND oid NOT IN ({neighbours})) m
+SELECT json_agg(m) FROM ({memberships} UNION ALL SELECT rolname, NULL FROM pg_roles WHERE rolname !~ '^pg_' AND {arrives}) m
 
 --@ membership_findings: given the source's all_memberships. Roles belong to the cluster, so each side's memberships apply to the other's data.
 WITH theirs AS (SELECT * FROM json_to_recordset({1}::json) s (member text, role text))
@@ -163,9 +181,9 @@ SELECT {role_tenant} FROM pg_roles JOIN pg_database ON datdba = pg_roles.oid WHE
 
 --@ target_findings: for a database that exists, given the source's collation and tenant
 SELECT 'error', 'target', format('database %I is not empty', current_database()) WHERE EXISTS {relations}
-UNION ALL SELECT 'error', 'target', format('database %I would leave the tenant %I, because it gets the source''s owner; '
-        'move into a database of no tenant, and then set linera.tenant for its owner and its roles', current_database(), split_part(name, '=', 2))
-    FROM ({tenant}) t (name) WHERE name <> {2}
+UNION ALL SELECT 'error', 'target', format('database %I would leave the tenant %I, because the source belongs to another; '
+        'let start create it', current_database(), split_part(name, '=', 2))
+    FROM ({tenant}) t (name) WHERE name <> nullif({2}, '')
 UNION ALL SELECT 'change', 'collation', format('the target database has %s, and the source has %s; let start create it', name, {1})
     FROM ({collation}) c (name) WHERE name <> {1}
 
@@ -190,14 +208,23 @@ SELECT 'error', 'privileges', 'run ' || needed FROM (
         WHERE NOT has_schema_privilege(relnamespace, 'USAGE')
     UNION SELECT CASE WHEN rolsuper THEN format('ALTER TABLE %s OWNER TO %I', name, current_user) ELSE format('GRANT %I TO %I', rolname, current_user) END
         FROM {relations} r JOIN pg_roles o ON o.oid = relowner WHERE relkind IN ('r', 'p', 'm') AND NOT pg_has_role(relowner, 'USAGE')
+            AND relowner NOT IN {provider_roles}
     UNION SELECT format('GRANT %s ON %s TO %I', privilege, name, current_user) FROM {relations} r, unnest(ARRAY['SELECT', 'TRIGGER']) privilege
         WHERE relkind IN ('r', 'p') AND pg_has_role(relowner, 'USAGE') AND NOT has_table_privilege(oid, privilege)
+    UNION SELECT CASE WHEN rolsuper THEN format('ALTER LARGE OBJECT %s OWNER TO %I', l.oid, current_user)
+            ELSE format('GRANT %I TO %I', rolname, current_user) END
+        FROM {large_objects} l JOIN pg_roles o ON o.oid = lomowner WHERE NOT pg_has_role(lomowner, 'USAGE')
     UNION SELECT format('GRANT SELECT, UPDATE ON SEQUENCE %s TO %I', name, current_user) FROM {relations} r
         WHERE relkind = 'S' AND NOT (has_table_privilege(oid, 'SELECT') AND has_table_privilege(oid, 'UPDATE'))
     UNION SELECT format('ALTER ROLE %I BYPASSRLS', rolname) FROM {relations} r, pg_roles
         WHERE relrowsecurity AND relforcerowsecurity AND rolname = current_user AND NOT rolbypassrls) p (needed)
+UNION ALL SELECT 'error', r.name, format('it belongs to the provider''s role %s, so it cannot be published; leave it out with --exclude-table %L',
+        relowner::regrole, t.name)
+    FROM {relations} r JOIN {table_names} t USING (oid)
+    WHERE relkind IN ('r', 'p', 'm') AND NOT pg_has_role(relowner, 'USAGE') AND relowner IN {provider_roles}
 UNION ALL SELECT 'warning', 'role ' || rolname, 'only a superuser can read its password; it cannot log in at the target until you set one'
-    FROM pg_roles WHERE rolcanlogin AND rolname <> current_user AND oid <> 10 AND oid NOT IN ({neighbours})
+        || CASE WHEN rolsuper THEN ', and give it LOGIN' ELSE '' END
+    FROM pg_roles WHERE rolcanlogin AND rolname <> current_user AND oid NOT IN ({neighbours})
 ORDER BY 1, 2, 3
 
 --@ setting_findings: PostgreSQL only; the settings that LineraDB accepts, but ignores
@@ -228,63 +255,3 @@ CREATE SUBSCRIPTION linera_migrate CONNECTION 'password=none' PUBLICATION linera
 
 --@ reverse_findings: PostgreSQL only
 SELECT 'warning', * FROM {reverse_obstacles} o
-
---@ routines: LineraDB only; the names and definitions of those with a body as text
-SELECT p.oid::regprocedure::text, pg_get_functiondef(p.oid) FROM pg_proc p JOIN pg_language l ON l.oid = prolang
-WHERE p.oid >= 16384 AND lanname IN ('sql', 'plpgsql') AND prosrc <> '' AND prokind <> 'a'
-    AND p.oid NOT IN (SELECT objid FROM pg_depend WHERE classid = 'pg_proc'::regclass AND deptype = 'e') ORDER BY 1
-
---@ check_bodies: among attempts, given function_path
-SET check_function_bodies = on; {set_path}; SAVEPOINT attempt
-
---@ begin_trial_at_source: given function_path and the target's encoding
-BEGIN READ ONLY; {set_path}; SET LOCAL TimeZone TO DEFAULT; SET LOCAL client_encoding = {2}; SET LOCAL statement_timeout = '10s'; SAVEPOINT attempt
-
---@ database_settings: a generator
-SELECT {as_owner} FROM (SELECT 0::oid AS relowner) r
-
---@ begin_trial_at_target: among attempts, after database_settings, given its encoding. A subscription has these settings.
-SET xmloption = content; SET standard_conforming_strings = on; SET row_security = off;
-SET search_path = public; SET session_replication_role = replica; SET client_encoding = {1}; SAVEPOINT attempt
-
---@ value_checks: a subquery, given the target's encoding and dialect; conditions for rows that LineraDB cannot store
-(SELECT attrelid, format('pg_catalog.%s(%I) > 67000000', CASE WHEN typcategory = 'S' OR typname = 'bytea' THEN 'octet_length' ELSE 'pg_column_size' END,
-        attname) AS condition, format('a value of column %I exceeds the limit of 64 MiB for a row; shorten it', attname) AS problem
-    FROM pg_attribute JOIN pg_type t ON t.oid = atttypid JOIN {relations} r ON r.oid = attrelid
-    WHERE attnum > 0 AND attlen < 0 AND reltoastrelid <> 0 AND pg_relation_size(reltoastrelid) > 200000
-UNION ALL SELECT indrelid, format('CASE WHEN %s THEN %s > 8100 END', coalesce(min(pg_get_expr(indpred, indrelid)), 'true'),
-            string_agg(format('coalesce(pg_catalog.octet_length(%s), 0)', pg_get_indexdef(indexrelid, attnum, false)), ' + ')),
-        format('a key of index %s exceeds the limit of 8 KiB; shorten it, or index a hash of it', indexrelid::regclass)
-    FROM pg_index JOIN {relations} r ON r.oid = indexrelid JOIN pg_am a ON a.oid = relam
-        JOIN pg_attribute ON attrelid = indexrelid AND attnum <= indnkeyatts JOIN pg_type t ON t.oid = atttypid
-    WHERE amname = 'btree' AND indisvalid AND atttypmod NOT BETWEEN 0 AND 2000 AND (typcategory = 'S' OR typname = 'bytea')
-    GROUP BY indrelid, indexrelid
--- Only the clock or a function can make a check fail for a row that it has accepted.
-UNION ALL SELECT conrelid, format('NOT (%s)', pg_get_expr(conbin, conrelid)),
-        format('a row no longer satisfies constraint %I; correct it, or make the constraint NOT VALID', conname)
-    FROM pg_constraint k WHERE contype = 'c' AND convalidated AND conrelid <> 0 AND (pg_get_expr(conbin, conrelid) ~ 'now\(|CURRENT_|LOCALTIME|_timestamp\('
-        OR oid IN (SELECT objid FROM pg_depend JOIN pg_proc p ON refclassid = 'pg_proc'::regclass AND p.oid = refobjid
-            WHERE classid = 'pg_constraint'::regclass AND provolatile = 's'))
-UNION ALL SELECT relid, format($$pg_catalog.convert_to(%I, 'UTF8') <> pg_catalog.convert_to(%1$I, %L)$$, attname, getdatabaseencoding()),
-        format('in UTF8, a value of column %I may belong to another hash partition; move this database with pg_dump --load-via-partition-root', attname)
-    FROM pg_partitioned_table JOIN pg_attribute ON attrelid = partrelid AND attnum = ANY (partattrs) JOIN pg_type t ON t.oid = atttypid,
-        pg_partition_tree(partrelid)
-    WHERE partstrat = 'h' AND typcategory = 'S' AND getdatabaseencoding() <> {1}
-UNION ALL SELECT attrelid, format('NOT pg_catalog.isfinite(%I)', attname), format('column %I has an infinite interval; replace it', attname)
-    FROM pg_attribute JOIN pg_type t ON t.oid = atttypid
-    WHERE 'interval'::regtype IN (t.oid, typbasetype) AND current_setting('server_version_num')::int >= 170000 AND {2}::int < 17
--- The conversion fails for a byte that is no character.
-UNION ALL SELECT oid, format($$pg_catalog.convert_to(ROW(%I.*)::text, 'UTF8') IS NULL$$, relname), ''
-    FROM {relations} r WHERE getdatabaseencoding() NOT IN ({1}, 'LATIN1'))
-
---@ trial_queries: given the target's encoding and dialect; for each table, two COPY commands for some of its rows, and a query for a row that cannot be stored
--- The plan needs function_path, but a regclass must be printed without a path.
-SELECT name, format($$COPY (SELECT %s FROM ONLY %s WHERE (SELECT pg_catalog.set_config('search_path', '', true)) IS NOT NULL LIMIT 100) TO STDOUT$$,
-        columns, name), format('COPY %s (%s) FROM STDIN', name, columns),
-    'SELECT pg_catalog.min(CASE ' || cases || ' END) FROM ONLY ' || name
-FROM {relations} r
-    JOIN (SELECT attrelid, string_agg(quote_ident(attname), ', ' ORDER BY attnum) AS columns FROM pg_attribute
-        WHERE attnum > 0 AND NOT attisdropped AND attgenerated = '' GROUP BY 1) c ON c.attrelid = r.oid
-    LEFT JOIN (SELECT attrelid, string_agg(format('WHEN %s THEN %L', condition, problem), ' ') AS cases FROM {value_checks} v GROUP BY 1) v
-        ON v.attrelid = r.oid
-WHERE relkind = 'r' ORDER BY name

@@ -260,5 +260,17 @@ status side_load(struct migration_side *s, bool locks)
     s->is_finishing = side_is_true(s, 3);
     s->is_fenced = side_is_true(s, 4);
     s->is_one_way = side_is_true(s, 5);
+    /* A killed command may have extended only one side's. */
+    if (strlen(side_cell(s, 6)) > strlen(migration_choice(s->migration)))
+        s->migration->choice = side_copy_cell(s, 6);
     return STATUS_OK;
+}
+
+status side_set_in_state(struct migration_side *s, const char *column, const char *value)
+{
+    TRY_RETURN(RUN(s, "from_state", column));
+    if (strcmp(side_cell(s, 0), value) == 0)
+        return STATUS_OK;
+    TRY_RETURN(GENERATE(s, "add_to_state", column));
+    return GENERATE(s, "set_in_state", column, value);
 }

@@ -51,6 +51,30 @@ static status need_no_subscriptions(struct migration_side *s)
                        "disable it, and create it at the new primary after the cutover");
 }
 
+/* An event trigger that writes would fail once the fence stands, also for the statement that lifts
+ * it. This attempt is rolled back. */
+static status try_fence(struct migration_side *s)
+{
+    TRY_RETURN(RUN(s, "own_events"));
+    const char *names = side_copy_cell(s, 0);
+
+    if (names[0] == '\0')
+        return STATUS_OK;
+    TRY_RETURN(side_query(s, "BEGIN"));
+    status st = RUN(s, "fence");
+
+    if (st_ok(st))
+        return side_query(s, "ROLLBACK");
+    if (!has_state(st, "25006"))
+        return st;
+    st_clear(st);
+    return status_hint(
+        status_new(ST_WRONG_STATE,
+                   "an event trigger would write at the %s while it is read-only: %s", s->name,
+                   names),
+        "disable it there until the finish, and give that difference to --accept");
+}
+
 /* Everything that is possible while the application writes. */
 static status prepare(struct migration *m)
 {
@@ -65,6 +89,8 @@ static status prepare(struct migration *m)
     if (!m->skips_sample)
         TRY_RETURN(migration_compare_rows(m, true));
     TRY_RETURN(GENERATE(m->primary, "add_triggers"));
+    TRY_RETURN(try_fence(m->primary));
+    TRY_RETURN(migration_complete_unstreamed(m));
     TRY_RETURN(migration_refresh_views(m));
     TRY_RETURN(migration_copy_sequences(m));
     return migration_drain(m);
@@ -112,6 +138,7 @@ static status fence_and_drain(struct migration *m)
 
     TRY_RETURN(migration_copy_sequences(m));
     TRY_RETURN(check_unchanged(m));
+    TRY_RETURN(migration_complete_unstreamed(m));
     TRY_RETURN(
         status_wrap(migration_await(m, STEP("has_mark", mark)), "could not drain the stream"));
     if (m->is_one_way)

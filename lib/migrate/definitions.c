@@ -161,7 +161,7 @@ static status add_dump(struct arena *a, struct named_texts *list, struct schema 
 
     if (file == NULL)
         return STATUS_OOM;
-    status st = definitions_read(a, file, &statements);
+    status st = definitions_read_in_order(a, file, &statements);
 
     fclose(file);
     TRY_RETURN(st);
@@ -197,6 +197,7 @@ status definitions_add(struct migration_side *s, const char *tables, struct name
 
     if (needs_snapshot)
         TRY_RETURN(RUN(s, "snapshot"));
+    TRY_RETURN(choice_read_omissions(s, &request.omissions));
     status st = schema_read(s->conn, m->arena, &request, &schema);
 
     if (st_ok(st))
@@ -298,6 +299,14 @@ struct difference *differences_between(struct arena *a, struct named_texts *sour
     return first;
 }
 
+struct difference *difference_push(struct arena *a, struct difference *list, const char *name)
+{
+    struct difference *d = ARENA_NEW(a, struct difference);
+
+    *d = (struct difference){arena_strdup(a, name), "", "", list};
+    return d;
+}
+
 static const char *fingerprint(struct arena *a, const struct difference *d)
 {
     const char *const parts[] = {d->name, d->source, d->target};
@@ -367,19 +376,25 @@ static status record_accepted(struct migration *m, struct difference **list)
         d->next = accepted;
         accepted = d;
     }
-    return differences_record(m, accepted);
+    return m->is_dry_run ? STATUS_OK : differences_record(m, accepted);
+}
+
+status definitions_of(struct migration_side *s, struct named_texts *out)
+{
+    *out = (struct named_texts){0};
+    return s == &s->migration->source ? definitions_of_source(s->migration, out)
+                                      : definitions_add(s, NULL, out);
 }
 
 static status read_side(struct migration_side *s, struct named_texts *out)
 {
     struct migration *m = s->migration;
 
-    *out = (struct named_texts){0};
     if (s == m->replica && s->definitions != NULL) {
         *out = *s->definitions;
         return STATUS_OK;
     }
-    TRY_RETURN(s == &m->source ? definitions_of_source(m, out) : definitions_add(s, NULL, out));
+    TRY_RETURN(definitions_of(s, out));
     s->definitions = ARENA_NEW(m->arena, struct named_texts);
     *s->definitions = *out;
     return STATUS_OK;
@@ -409,6 +424,12 @@ static void print_difference(struct arena *a, const struct difference *d)
     text_put(stderr, text.data, text.size, true);
 }
 
+void differences_print(struct arena *a, const struct difference *list)
+{
+    for (; list != NULL; list = list->next)
+        print_difference(a, list);
+}
+
 status definitions_need_equal(struct migration *m)
 {
     struct difference *list;
@@ -416,12 +437,11 @@ status definitions_need_equal(struct migration *m)
     TRY_RETURN(definitions_compare(m, &list));
     if (list == NULL)
         return STATUS_OK;
-    for (const struct difference *d = list; d != NULL; d = d->next)
-        print_difference(m->arena, d);
+    differences_print(m->arena, list);
     return status_hint(
         status_new(ST_WRONG_STATE, "the definitions of the two databases differ (%s%s)",
                    difference_text(m->arena, list), list->next != NULL ? ", and more" : ""),
-        "repeat each change at the %s, or give its name to --accept", m->replica->name);
+        OFFER_SYNC ", or give each name to --accept");
 }
 
 /* ---- a new target ---- */

@@ -37,10 +37,12 @@ struct migration {
     const char           *switch_command; /* runs when the primary has changed; may be NULL */
     const char           *pg_dump;        /* the program; NULL: search for it; "none" */
     bool                  is_one_way;     /* a cutover creates no stream back */
-    bool                  skips_sample;   /* a cutover compares no rows */
-    bool                  is_forced;      /* promote accepts all losses and differences */
-    const cJSON          *accepted;       /* an array of the names of differences; may be NULL */
-    const char           *lost_url;       /* for promote: of the other side; may be NULL */
+    bool         skips_sample; /* a cutover compares no rows, and sync only altered tables */
+    bool         is_dry_run;   /* sync changes nothing */
+    bool         is_forced;    /* promote accepts all losses and differences */
+    const cJSON *accepted;     /* an array of the names of differences; may be NULL */
+    const cJSON *excluded;     /* an array of names such as "schema auth"; may be NULL */
+    const char  *lost_url;     /* for promote: of the other side; may be NULL */
     uint64_t (*now_us)(void);
     bool (*is_interrupted)(void);
     bool has_errors;       /* output: a finding is an error */
@@ -49,6 +51,8 @@ struct migration {
     /* Private. */
     struct migration_side *primary, *replica;
     struct migration_side  extra;            /* a temporary third connection */
+    const char            *choice;           /* see choice.sql; NULL: everything moves */
+    const char            *own_roles;        /* an array of those that sync may change */
     bool                   is_undoing;       /* interrupts are ignored */
     uint64_t               failing_since_us; /* the stream; 0: it works */
 };
@@ -60,6 +64,8 @@ status migration_start(struct migration *m) MUST_CHECK;
 status migration_status(struct migration *m) MUST_CHECK;
 /* Reports "differences". */
 status migration_verify(struct migration *m) MUST_CHECK;
+/* Make the replica equal to the primary. Reports "changes" and "findings". */
+status migration_sync(struct migration *m) MUST_CHECK;
 /* Make the target, or the source, the primary. */
 status migration_cutover(struct migration *m) MUST_CHECK;
 status migration_rollback(struct migration *m) MUST_CHECK;

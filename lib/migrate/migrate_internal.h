@@ -8,6 +8,8 @@
 #include "dump/schema/catalog.h"
 #include "migrate/migrate.h"
 
+#define OFFER_SYNC "run \"migrate sync\""
+
 static inline bool begins_with(const char *text, const char *words)
 {
     return strncmp(text, words, strlen(words)) == 0;
@@ -30,6 +32,9 @@ void   side_close(struct migration_side *s);
 status side_set_up(struct migration_side *s) MUST_CHECK;
 /* Read the state. `locks`: first exclude other commands for as long as the connection lasts. */
 status side_load(struct migration_side *s, bool locks) MUST_CHECK;
+/* A text column of the state, which is added if it is missing. */
+status side_set_in_state(struct migration_side *s, const char *column, const char *value)
+    MUST_CHECK;
 /* The database that the URL names. */
 status side_database(const struct migration_side *s, const char **out) MUST_CHECK;
 
@@ -46,7 +51,7 @@ status      side_try_walsender(const struct migration_side *s) MUST_CHECK;
 
 /* ---- side.c ---- */
 
-/* The name of a step in steps.sql or checks.sql, followed by its arguments. */
+/* The name of a step in one of the SQL files, followed by its arguments. */
 #define STEP(...)        ((const char *const[]){__VA_ARGS__, NULL})
 #define RUN(s, ...)      side_run((s), STEP(__VA_ARGS__))
 #define GENERATE(s, ...) side_generate((s), (s), STEP(__VA_ARGS__))
@@ -55,6 +60,12 @@ status      side_try_walsender(const struct migration_side *s) MUST_CHECK;
  * or an interrupt closes the connection. */
 status side_query(struct migration_side *s, const char *sql) MUST_CHECK;
 status side_run(struct migration_side *s, const char *const *step) MUST_CHECK;
+status migration_run_both(struct migration *m, const char *const *step) MUST_CHECK;
+/* The step returns a name and a text. */
+status side_read_texts(struct migration_side *s, const char *const *step, struct named_texts *out)
+    MUST_CHECK;
+/* End the open transaction, if there is one. */
+void   side_roll_back(struct migration_side *s);
 /* Run at `to` the statements that are the last result of `from`. */
 status side_execute_result(struct migration_side *from, struct migration_side *to) MUST_CHECK;
 status side_generate(struct migration_side *from, struct migration_side *to,
@@ -72,10 +83,27 @@ bool            side_is_open(const struct migration_side *s);
 /* As a literal of a connection string, or of SQL after an E. */
 void put_quoted(struct buf *out, const char *text);
 
+/* Frees `json`. */
+const char *json_take_text(struct arena *a, cJSON *json);
+
 /* Fails after the deadline or an interrupt. */
 status migration_sleep(const struct migration *m, int ms) MUST_CHECK;
 /* Allow some more time for cleaning up after a failure. */
 void   migration_begin_undo(struct migration *m);
+
+/* ---- choice.c ---- */
+
+static inline const char *migration_choice(const struct migration *m)
+{
+    return m->choice != NULL ? m->choice : "{}";
+}
+
+/* Add the operator's options, and for a new migration the defaults. Findings list what is added, and
+ * what depends on it. */
+status choice_extend(struct migration *m) MUST_CHECK;
+/* Also creates the view linera_migrate.relations. */
+status choice_store(struct migration_side *s) MUST_CHECK;
+status choice_read_omissions(struct migration_side *s, struct schema_omissions *out) MUST_CHECK;
 
 /* ---- findings.c ---- */
 
@@ -118,6 +146,8 @@ status definitions_add(struct migration_side *s, const char *tables, struct name
     MUST_CHECK;
 /* All those of the source, and the settings of its server as the target would store them. */
 status definitions_of_source(struct migration *m, struct named_texts *out) MUST_CHECK;
+/* Either of those, in the order of a dump. */
+status definitions_of(struct migration_side *s, struct named_texts *out) MUST_CHECK;
 /* Compare the new target with the source, which had the definitions `before` when the copy began.
  * Adds findings. */
 status definitions_check_copy(struct migration *m, struct named_texts *before,
@@ -132,6 +162,9 @@ status definitions_need_equal(struct migration *m) MUST_CHECK;
 struct difference *differences_between(struct arena *a, struct named_texts *source,
                                        struct named_texts *target);
 const char        *difference_text(struct arena *a, const struct difference *d);
+void               differences_print(struct arena *a, const struct difference *list);
+/* Prepend an element that has only a name, which is copied. */
+struct difference *difference_push(struct arena *a, struct difference *list, const char *name);
 /* The record is at the target. */
 status differences_record(struct migration *m, const struct difference *list) MUST_CHECK;
 status differences_remove_recorded(struct migration *m, struct difference **list) MUST_CHECK;
@@ -149,6 +182,10 @@ status schema_read_server_settings(struct migration_side *source, bool reports, 
 /* Read objects of `from` in one snapshot, and create them. */
 status schema_copy(struct migration_side *from, const struct schema_request *request,
                    struct migration_side *s) MUST_CHECK;
+/* Attempt a statement of a dump. *outcome is its own error. */
+status schema_try(struct migration_side *s, const char *sql, status *outcome) MUST_CHECK;
+/* Takes such an outcome. */
+void   schema_add_finding(struct migration *m, const char *sql, status st);
 /* Attempt at `s` each statement that a generator returns at `from`. */
 status schema_generate(struct migration_side *from, struct migration_side *s,
                        const char *const *step) MUST_CHECK;
@@ -162,6 +199,10 @@ const char *dialect_adapt(struct arena *a, int dialect, const char *sql);
 /* pg_dump.c: append the source's schema, as its own pg_dump writes it. NO_DATA: there is no such
  * program. */
 status pg_dump_schema(const struct migration_side *source, struct buf *out) MUST_CHECK;
+
+/* routines.c: parse the routines of `s`, whose attempts have created the schema, and resolve their
+ * calls. `path` is the step function_path. */
+status routines_check(struct migration_side *s, const char *path) MUST_CHECK;
 
 /* rehearsal.c: try the source's routines and rows in `s`, whose attempts have created the schema. */
 status rehearse(struct migration_side *s, const char *encoding) MUST_CHECK;
@@ -190,8 +231,15 @@ struct way_back {
 /* Whether the server of `s` can follow a primary, by its version, its settings and the role. */
 status way_back_find(struct migration_side *s, struct way_back *out) MUST_CHECK;
 
+/* ---- start.c ---- */
+
+/* Extend the choice of an open migration, and store it at both sides with all that depends on it. */
+status migration_update_choice(struct migration *m) MUST_CHECK;
+
 /* ---- tables.c ---- */
 
+/* WRONG_STATE: a table lacks a replica identity. */
+status side_need_publishable(struct migration_side *s) MUST_CHECK;
 /* Add all tables to the publication, unless one lacks a replica identity. */
 status migration_publish(struct migration_side *s) MUST_CHECK;
 /* Add a text to the array for each relation, parent, column or enum value that only one side has,
@@ -249,9 +297,49 @@ status migration_describe(struct migration *m) MUST_CHECK;
 
 /* ---- verify.c ---- */
 
+/* The columns of the step row_queries. */
+enum { TABLE_NAME, TABLE_ROWS, TABLE_KEY, TABLE_ENDS };
+
+/* `query` is a TABLE_ROWS. */
+status migration_compare_sums(struct migration *m, const char *query, bool *differs) MUST_CHECK;
+/* Compare all rows of these tables, or of all if `only` is NULL. The stream is drained. */
+status migration_list_unequal(struct migration *m, const struct difference *only,
+                              struct difference **out) MUST_CHECK;
+
 /* Compare all rows of the altered tables. With `samples`, also compare some rows of each other
  * table. The stream is drained. WRONG_STATE: they differ. */
 status migration_compare_rows(struct migration *m, bool samples) MUST_CHECK;
+
+/* ---- unstreamed.c ---- */
+
+/* Make the replica's unlogged tables and large objects equal to the primary's. */
+status migration_complete_unstreamed(struct migration *m) MUST_CHECK;
+
+/* ---- rewrite.c; statements of a dump, without their terminators ---- */
+
+/* In a pattern, % is one identifier, and * is any text with balanced brackets. */
+bool        matches(const char *sql, const char *pattern);
+/* `result`, with $1 replaced by what the first of those has matched, and so on. NULL: no match. */
+const char *rewrite(struct arena *a, const char *sql, const char *pattern, const char *result);
+/* NULL: it cannot be undone, or the next statement of its kind replaces its effect. */
+const char *statement_undo(struct arena *a, const char *sql);
+
+/* Both are SQL, and may be empty. The changes are complete only if there are no drops. */
+struct alteration {
+    const char *drops, *changes;
+};
+
+/* How the object that `from` has created becomes that of `to`. False: it must be recreated. */
+bool statement_alter(struct arena *a, const char *from, const char *to, struct alteration *out);
+
+/* ---- repair.c and sync.c ---- */
+
+/* The replica has begun attempts. `differences` are those of the last comparison. Sets m->own_roles.
+ * The caller stores that, and records *spellings. */
+status repair_definitions(struct migration *m, const struct difference *differences,
+                          struct difference **spellings, bool *has_changed) MUST_CHECK;
+/* Add to the report's "changes", once for each object. */
+void   sync_report(struct migration *m, const char *object, const char *action);
 
 /* ---- cutover.c ---- */
 

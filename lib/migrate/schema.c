@@ -58,23 +58,36 @@ static const char *title_of(struct arena *a, const char *sql)
     return arena_cstr(a, ascii_trim(slice_make(sql, size)));
 }
 
-static status attempt(struct migration_side *s, const char *sql)
+status schema_try(struct migration_side *s, const char *sql, status *outcome)
 {
-    struct migration *m = s->migration;
-    status            st;
-
-    if (s->is_linera && (sql = dialect_adapt(m->arena, s->version, sql)) == NULL)
+    *outcome = STATUS_OK;
+    if (s->is_linera && (sql = dialect_adapt(s->migration->arena, s->version, sql)) == NULL)
         return STATUS_OK;
-    st = side_query(s, sql);
-    TRY_RETURN(attempt_end(s, &st));
+    *outcome = side_query(s, sql);
+    return attempt_end(s, outcome);
+}
+
+void schema_add_finding(struct migration *m, const char *sql, status st)
+{
     if (st_ok(st) || is_premature(sql, st))
         st_clear(st);
+    else if (begins_with(sql, "CREATE EXTENSION "))
+        finding_add_status(m, "error", title_of(m->arena, sql),
+                           status_hint(st, "leave it out with --exclude-extension"), NULL);
     else if (!is_dispensable(sql, st))
         finding_add_status(m, "error", title_of(m->arena, sql), st, remedy(m));
     else if (!m->has_errors)
         finding_add_status(m, "warning", title_of(m->arena, sql), st, "it is left out");
     else
         st_clear(st);
+}
+
+static status attempt(struct migration_side *s, const char *sql)
+{
+    status outcome;
+
+    TRY_RETURN(schema_try(s, sql, &outcome));
+    schema_add_finding(s->migration, sql, outcome);
     return STATUS_OK;
 }
 
@@ -154,6 +167,10 @@ static status read_catalog(struct migration_side *from, struct schema_request re
     request.without_passwords = !from->is_superuser;
     request.lists_refusals = true;
     TRY_RETURN(RUN(from, "snapshot"));
+    TRY_RETURN(choice_read_omissions(from, &request.omissions));
+    TRY_RETURN(RUN(from, "tenant_literal"));
+    if (from == &m->source && PQntuples(from->result) > 0)
+        request.tenant = side_copy_cell(from, 0);
     st = schema_read(from->conn, m->arena, &request, out);
     add_lines(m, "warning", &out->notes, "");
     add_lines(m, "error", &out->refusals, arena_printf(m->arena, "; %s", remedy(m)));
@@ -189,12 +206,15 @@ status schema_read_server_settings(struct migration_side *source, bool reports, 
     }
     TRY_RETURN(RUN(source, "custom_names", names));
     names = side_copy_cell(source, 0);
-    TRY_RETURN(RUN(source, "begin_defaults"));
+    bool is_nested = PQtransactionStatus(source->conn) != PQTRANS_IDLE;
+
+    TRY_RETURN(side_query(source, is_nested ? "SAVEPOINT defaults" : "BEGIN"));
+    TRY_RETURN(RUN(source, "use_defaults"));
     if (reports)
         TRY_RETURN(findings_add(source, STEP("hidden_settings", is_pooled)));
     TRY_RETURN(RUN(source, "server_settings", is_pooled, names));
     *out = side_copy_cell(source, 0);
-    return side_query(source, "ROLLBACK");
+    return side_query(source, is_nested ? "ROLLBACK TO defaults; RELEASE defaults" : "ROLLBACK");
 }
 
 /* pg_dump leaves out the roles, the database itself, and the contents of materialized views. */
@@ -229,6 +249,9 @@ static status create_objects(struct migration_side *s)
         TRY_RETURN(RUN(s, "shared_roles", side_cell(&m->source, 0)));
         request.confined_roles = side_copy_cell(s, 0);
     }
+    TRY_RETURN(RUN(s, "needs_own_reader"));
+    if (side_is_true(s, 0))
+        return schema_copy(&m->source, &request, s);
     st = pg_dump_schema(&m->source, &script);
     if (st_ok(st))
         return create_by_pg_dump(s, request, &script);
@@ -275,7 +298,8 @@ status schema_create(struct migration *m, struct difference **out)
 
     TRY_RETURN(side_read_passwords(source, &passwords));
     TRY_RETURN(findings_add(s, STEP("password_findings", passwords)));
-    TRY_RETURN(RUN(s, "lock_roles", passwords));
+    TRY_RETURN(RUN(source, "superusers"));
+    TRY_RETURN(RUN(s, "lock_roles", passwords, side_cell(source, 0)));
     const PGresult *locks = side_keep_result(s);
 
     TRY_RETURN(definitions_of_source(m, &before));
@@ -285,6 +309,8 @@ status schema_create(struct migration *m, struct difference **out)
     TRY_RETURN(attempt_all(s, locks));
     if (lacks_password && password != NULL && password[0] != '\0')
         TRY_RETURN(schema_generate(s, s, STEP("set_password", role, password)));
+    TRY_RETURN(RUN(source, "connecting_roles"));
+    TRY_RETURN(schema_generate(s, s, STEP("admit_to_tenant", side_cell(source, 0))));
     *out = NULL;
     return m->has_errors ? STATUS_OK : definitions_check_copy(m, &before, out);
 }

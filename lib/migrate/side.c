@@ -1,4 +1,4 @@
-/* Runs queries, and the steps of steps.sql and checks.sql. */
+/* Runs queries, and the steps of the SQL files. */
 #include <poll.h>
 
 #include "base/ascii.h"
@@ -72,15 +72,27 @@ status side_query(struct migration_side *s, const char *sql)
     }
 }
 
+/* The literal may stand between dollar quotes. */
 void put_quoted(struct buf *out, const char *text)
 {
     buf_put_u8(out, '\'');
     for (; *text != '\0'; text++)
-        buf_printf(out, "%s%c", *text == '\'' || *text == '\\' ? "\\" : "", *text);
+        buf_printf(out, "%s%c", strchr("'\\$", *text) != NULL ? "\\" : "", *text);
     buf_put_u8(out, '\'');
 }
 
-static void expand(slice name, const char *const *arguments, struct buf *out)
+const char *json_take_text(struct arena *a, cJSON *json)
+{
+    char       *text = cJSON_PrintUnformatted(json);
+    const char *copy = arena_strdup(a, text != NULL ? text : "[]");
+
+    cJSON_free(text);
+    cJSON_Delete(json);
+    return copy;
+}
+
+static void expand(const struct migration *m, slice name, const char *const *arguments,
+                   struct buf *out)
 {
     SCOPED(buf) struct buf heading = {0};
 
@@ -98,8 +110,12 @@ static void expand(slice name, const char *const *arguments, struct buf *out)
         if (ascii_is_digit(at[1])) {
             buf_put_u8(out, 'E');
             put_quoted(out, arguments[at[1] - '1']);
+        } else if (slice_eq_cstr(word, "choice")) {
+            buf_put_u8(out, 'E');
+            put_quoted(out, migration_choice(m));
+            buf_append_cstr(out, "::pg_catalog.text[]");
         } else {
-            expand(word, arguments, out);
+            expand(m, word, arguments, out);
         }
         at += word.size + 1;
     }
@@ -109,8 +125,20 @@ status side_run(struct migration_side *s, const char *const *step)
 {
     SCOPED(buf) struct buf sql = {0};
 
-    expand(slice_cstr(step[0]), step + 1, &sql);
+    expand(s->migration, slice_cstr(step[0]), step + 1, &sql);
     return side_query(s, buf_cstr(&sql));
+}
+
+status migration_run_both(struct migration *m, const char *const *step)
+{
+    TRY_RETURN(side_run(&m->source, step));
+    return side_run(&m->target, step);
+}
+
+void side_roll_back(struct migration_side *s)
+{
+    if (side_is_open(s) && PQtransactionStatus(s->conn) != PQTRANS_IDLE)
+        st_clear(side_query(s, "ROLLBACK"));
 }
 
 static void clear_result(void *result)
@@ -125,6 +153,19 @@ const PGresult *side_keep_result(struct migration_side *s)
     s->result = NULL;
     arena_on_end(s->migration->arena, clear_result, result);
     return result;
+}
+
+status side_read_texts(struct migration_side *s, const char *const *step, struct named_texts *out)
+{
+    TRY_RETURN(side_run(s, step));
+    const PGresult *rows = side_keep_result(s);
+    size_t          count = (size_t)PQntuples(rows);
+
+    *out = (struct named_texts){ARENA_ARRAY(s->migration->arena, struct named_text, count), count,
+                                count};
+    for (int i = 0; i < PQntuples(rows); i++)
+        out->items[i] = (struct named_text){PQgetvalue(rows, i, 0), PQgetvalue(rows, i, 1)};
+    return STATUS_OK;
 }
 
 status side_execute_result(struct migration_side *from, struct migration_side *to)

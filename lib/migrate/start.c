@@ -13,11 +13,18 @@ static status install_target(struct migration *m, const struct survey *x)
         TRY_RETURN(migration_create_database(m, x->database, x));
     TRY_RETURN(side_load(s, true));
     fprintf(stderr, "creating the schema\n");
+    TRY_RETURN(RUN(s, "role_names"));
+    const char *roles = side_copy_cell(s, 0);
+
     TRY_RETURN(attempts_begin(s));
     TRY_RETURN(schema_create(m, &differences));
+    TRY_RETURN(findings_add(s, STEP("tenant_findings")));
     TRY_RETURN(findings_need_no_errors(m));
     TRY_RETURN(side_suspend_defaults(s, &defaults));
     TRY_RETURN(RUN(s, "install", "", s->name, "0"));
+    TRY_RETURN(choice_store(s));
+    TRY_RETURN(RUN(s, "created_roles", roles, ""));
+    TRY_RETURN(side_set_in_state(s, "roles", side_copy_cell(s, 0)));
     TRY_RETURN(differences_record(m, differences));
     TRY_RETURN(migration_record_columns(m, "{}"));
     TRY_RETURN(side_postpone(s, "{}"));
@@ -44,6 +51,26 @@ static status install_source(struct migration *m)
     return side_query(s, "COMMIT");
 }
 
+static status update_side(struct migration_side *s)
+{
+    const char *defaults;
+
+    TRY_RETURN(side_query(s, "BEGIN"));
+    TRY_RETURN(side_suspend_defaults(s, &defaults));
+    TRY_RETURN(choice_store(s));
+    TRY_RETURN(RUN(s, "install_digest"));
+    TRY_RETURN(side_query(s, defaults));
+    return side_query(s, "COMMIT");
+}
+
+status migration_update_choice(struct migration *m)
+{
+    TRY_RETURN(choice_extend(m));
+    TRY_RETURN(findings_need_no_errors(m));
+    TRY_RETURN(update_side(&m->target));
+    return update_side(&m->source);
+}
+
 static status need_empty_tables(struct migration_side *replica)
 {
     TRY_RETURN(RUN(replica, "find_rows"));
@@ -55,8 +82,7 @@ static status need_empty_tables(struct migration_side *replica)
             return status_hint(status_new(ST_WRONG_STATE,
                                           "table %s must be copied, but has rows at the %s",
                                           side_cell(replica, 0), replica->name),
-                               "delete them there after SET session_replication_role = replica, "
-                               "and run this command again");
+                               OFFER_SYNC);
     }
     return STATUS_OK;
 }
@@ -96,7 +122,7 @@ static status report_differences(struct migration *m)
         const char *text = difference_text(m->arena, d);
 
         finding_add(m, "warning", "schema",
-                    arena_printf(m->arena, "%s; this stops a cutover", text));
+                    arena_printf(m->arena, "%s; this stops a cutover; " OFFER_SYNC, text));
         buf_printf(&lines, "%s\n", text);
     }
     return migration_remember(m, digest, buf_cstr(&lines));
@@ -116,8 +142,7 @@ status migration_start(struct migration *m)
         TRY_RETURN(install_source(m));
     TRY_RETURN(migration_open(m, false));
     TRY_RETURN(migration_need_stream(m));
-    TRY_RETURN(RUN(&m->source, "install_digest"));
-    TRY_RETURN(RUN(&m->target, "install_digest"));
+    TRY_RETURN(migration_update_choice(m));
     if (is_new)
         TRY_RETURN(migration_note_equal(m));
     TRY_RETURN(migration_adopt(m));
@@ -130,6 +155,7 @@ status migration_start(struct migration *m)
         return status_hint(st, "the copy continues: run this command again");
     TRY_RETURN(st);
     TRY_RETURN(side_add_postponed(m->replica));
+    TRY_RETURN(migration_complete_unstreamed(m));
     TRY_RETURN(migration_refresh_views(m));
     TRY_RETURN(migration_copy_sequences(m));
     TRY_RETURN(migration_compare_rows(m, false));

@@ -1,10 +1,22 @@
 -- The SQL of a migration. Each line "--@ NAME:" begins a step. README.md explains the placeholders.
 -- Unless its comment says otherwise, a step runs on both PostgreSQL and LineraDB, and is safe to repeat.
 
+--@ is_user_schema: a condition on pg_namespace
+nspname !~ '^(pg_|(information_schema|linera_catalog|linera_migrate)$)'
+
+--@ moving_relations: the end of a query
+FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE {is_user_schema}
+    AND c.oid NOT IN (SELECT objid FROM pg_depend WHERE classid = 'pg_class'::regclass AND deptype = 'e')
+    AND (cardinality({choice}) = 0 OR c.oid NOT IN {tables_left_out})
+
 --@ relations: a subquery
-(SELECT c.*, c.oid::regclass::text AS name FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
-WHERE nspname !~ '^(pg_|(information_schema|linera_catalog|linera_migrate)$)'
-    AND c.oid NOT IN (SELECT objid FROM pg_depend WHERE classid = 'pg_class'::regclass AND deptype = 'e'))
+(SELECT c.*, c.oid::regclass::text AS name {moving_relations})
+
+--@ is_streamed: a condition on pg_class
+(relkind = 'r' AND relpersistence = 'p')
+
+--@ schemas: a subquery; those that move
+(SELECT * FROM pg_namespace WHERE {is_user_schema} AND ('schema ' || nspname <> ALL ({choice}) OR 'keep schema ' || nspname = ANY ({choice})))
 
 --@ this_database: an expression
 (SELECT oid FROM pg_database WHERE datname = current_database())
@@ -48,7 +60,7 @@ SELECT pg_try_advisory_lock(7811896410355428711)
 SELECT to_regclass('linera_migrate.state') IS NOT NULL
 
 --@ state:
-SELECT id, side, epoch, is_finishing, is_fenced, to_jsonb(s) ->> 'is_one_way' FROM linera_migrate.state s
+SELECT id, side, epoch, is_finishing, is_fenced, to_jsonb(s) ->> 'is_one_way', to_jsonb(s) ->> 'choice' FROM linera_migrate.state s
 
 --@ install: once, with the id, side and epoch. The grants keep pg_dump working for ordinary roles.
 CREATE SCHEMA linera_migrate;
@@ -75,7 +87,7 @@ SELECT format('UPDATE linera_migrate.state SET %I = %L', {1}, {2})
 --@ install_digest: a hash of the definitions and roles. A subscription calls it, to see that the primary has changed since the last comparison.
 CREATE OR REPLACE FUNCTION linera_migrate.digest() RETURNS text LANGUAGE sql SET search_path = '' SET TimeZone = 'UTC' SET DateStyle = 'ISO'
 SET IntervalStyle = postgres SET extra_float_digits = 3 SET quote_all_identifiers = off SET bytea_output = hex SET lc_monetary = 'C' AS $$
-WITH r AS {relations}, s AS (SELECT * FROM pg_namespace WHERE nspname !~ '^(pg_|(information_schema|linera_catalog|linera_migrate)$)')
+WITH r AS {relations}, s AS {schemas}
 SELECT sum(hashtext(line)::bigint)::text FROM (
     SELECT ROW(name, relowner, relacl, relrowsecurity, relforcerowsecurity, reloptions,
         CASE WHEN relkind IN ('v', 'm') THEN pg_get_viewdef(oid) END)::text FROM r
@@ -84,12 +96,15 @@ SELECT sum(hashtext(line)::bigint)::text FROM (
     UNION ALL SELECT ROW(polrelid, polname, polcmd, polpermissive, polroles, pg_get_expr(polqual, polrelid), pg_get_expr(polwithcheck, polrelid))::text
         FROM pg_policy JOIN r ON r.oid = polrelid
     UNION ALL SELECT ROW(oid, conname, convalidated)::text FROM pg_constraint WHERE connamespace IN (SELECT oid FROM s)
+        AND (conrelid = 0 OR conrelid IN (SELECT oid FROM r))
     UNION ALL SELECT ROW(g.oid, tgname, tgfoid, tgenabled)::text FROM pg_trigger g JOIN r ON r.oid = tgrelid WHERE tgname <> 'linera_migrate'
     UNION ALL SELECT ROW(w.oid, ev_enabled)::text FROM pg_rewrite w JOIN r ON r.oid = ev_class
     UNION ALL SELECT ROW(proowner, proacl, CASE prokind WHEN 'a' THEN proname::text ELSE pg_get_functiondef(oid) END)::text FROM pg_proc
         WHERE pronamespace IN (SELECT oid FROM s)
     UNION ALL SELECT ROW(oid, typname, typowner, typacl, typnotnull)::text FROM pg_type WHERE typnamespace IN (SELECT oid FROM s)
+        AND typelem = 0 AND (typrelid = 0 OR typrelid IN (SELECT oid FROM r))
     UNION ALL SELECT ROW(enumtypid, enumlabel)::text FROM pg_enum
+    UNION ALL SELECT 'large objects' WHERE EXISTS {large_objects}
     UNION ALL SELECT ROW(nspname, nspowner, nspacl)::text FROM s
     UNION ALL SELECT ROW(datdba, datacl)::text FROM pg_database WHERE datname = current_database()
     UNION ALL SELECT ROW(defaclrole, defaclnamespace, defaclobjtype, defaclacl)::text FROM pg_default_acl
@@ -111,16 +126,15 @@ DROP PUBLICATION IF EXISTS linera_migrate;
 DROP SCHEMA IF EXISTS linera_migrate CASCADE
 
 --@ unpublishable: tables, and why
-SELECT name, CASE WHEN relpersistence = 'u' THEN 'an unlogged table is not streamed; use ALTER TABLE ... SET LOGGED'
-    ELSE 'no replica identity, so UPDATE and DELETE would fail once it is published; add a primary key, or set REPLICA IDENTITY FULL' END AS problem
-FROM {relations} r WHERE relkind = 'r' AND (relpersistence = 'u' OR (relreplident <> 'f' AND (oid, relreplident::text) NOT IN (
-    SELECT indrelid, 'd' FROM pg_index WHERE indisprimary AND indimmediate UNION ALL SELECT indrelid, 'i' FROM pg_index WHERE indisreplident)))
+SELECT name, 'no replica identity, so UPDATE and DELETE would fail once it is published; add a primary key, or set REPLICA IDENTITY FULL' AS problem
+FROM {relations} r WHERE {is_streamed} AND relreplident <> 'f' AND (oid, relreplident::text) NOT IN (
+    SELECT indrelid, 'd' FROM pg_index WHERE indisprimary AND indimmediate UNION ALL SELECT indrelid, 'i' FROM pg_index WHERE indisreplident)
 UNION ALL SELECT name, format('generated column %I is not streamed, but is in the replica identity; choose another unique index', attname)
 FROM {relations} r JOIN pg_index ON indrelid = r.oid JOIN pg_attribute ON attrelid = r.oid AND attnum = ANY (indkey)
-WHERE relkind = 'r' AND attgenerated <> '' AND CASE relreplident WHEN 'i' THEN indisreplident WHEN 'd' THEN indisprimary END
+WHERE {is_streamed} AND attgenerated <> '' AND CASE relreplident WHEN 'i' THEN indisreplident WHEN 'd' THEN indisprimary END
 UNION ALL SELECT name, format('with REPLICA IDENTITY FULL and generated column %I, UPDATE would fail once it is published; use a unique index', attname)
 FROM {relations} r JOIN pg_attribute ON attrelid = r.oid
-WHERE relkind = 'r' AND attgenerated <> '' AND relreplident = 'f' AND current_setting('server_version_num')::int >= 180000
+WHERE {is_streamed} AND attgenerated <> '' AND relreplident = 'f' AND current_setting('server_version_num')::int >= 180000
 
 --@ locale: a subquery. Its columns differ between versions.
 (SELECT *, locale ~* '^(C|POSIX|PG_UNICODE_FAST)(\.|$)' AS is_plain FROM (
@@ -135,10 +149,11 @@ FROM {locale} l
 --@ encoding: of a new target. SQL_ASCII excludes ICU.
 SELECT CASE WHEN is_plain AND getdatabaseencoding() = 'SQL_ASCII' THEN 'SQL_ASCII' ELSE 'UTF8' END FROM {locale} l
 
---@ neighbours: the roles of other tenants, which stay behind
+--@ neighbours: the roles that stay behind or are bare, and those of other tenants
 SELECT setrole FROM pg_db_role_setting, unnest(setconfig) o WHERE o LIKE 'linera.tenant=%' AND o <> (
     SELECT own FROM pg_db_role_setting JOIN pg_database ON datdba = setrole, unnest(setconfig) own
     WHERE datname = current_database() AND own LIKE 'linera.tenant=%' LIMIT 1)
+UNION ALL SELECT oid FROM pg_roles WHERE 'role ' || rolname = ANY ({choice})
 
 --@ untrusted_roles: a subquery, for a superuser; those without a password that no rule admits without credentials. The target's default rules would.
 (SELECT rolname FROM pg_authid WHERE rolcanlogin AND rolpassword IS NULL AND NOT rolsuper AND oid NOT IN ({neighbours})
@@ -156,9 +171,13 @@ WHERE rolcanlogin AND NOT rolsuper AND rolname <> current_user AND oid NOT IN ({
 --@ no_password: a literal; a verifier that no password matches
 'SCRAM-SHA-256$4096:AAAAAAAAAAAAAAAAAAAAAA==$AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA=:AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA='
 
---@ lock_roles: a generator, given the source's passwords, for the roles that are yet to be created. Without a password, they may need none.
+--@ lock_roles: a generator, given the source's passwords and superusers, for the roles that are yet to be created. Without a password, they may need none.
 SELECT format('ALTER ROLE %I PASSWORD %L', key, {no_password}) FROM json_each_text({1})
 WHERE coalesce(value = md5({no_password}), true) AND key NOT IN (SELECT rolname FROM pg_roles)
+UNION ALL SELECT format('ALTER ROLE %I NOLOGIN', name) FROM unnest({2}::text[]) name WHERE name NOT IN (SELECT rolname FROM pg_roles)
+
+--@ superusers: those whose passwords cannot be read
+SELECT ARRAY(SELECT rolname FROM pg_roles WHERE rolsuper AND rolcanlogin AND oid NOT IN ({neighbours}) AND NOT current_setting('is_superuser')::boolean)
 
 --@ other_passwords: for a superuser, given the source's passwords; the names of those that differ, or have not been set.
 SELECT format('ALTER ROLE %I PASSWORD', key) FROM json_each_text({1}) JOIN pg_authid ON rolname = key
@@ -229,8 +248,8 @@ SELECT string_agg(DISTINCT name, ',') FROM (
     UNION ALL VALUES ('plpgsql.variable_conflict'), ('plpgsql.check_asserts')) n (name)
 WHERE (name ~ '^(pg_trgm|plpgsql)\.' OR name NOT IN (SELECT name FROM pg_settings)) AND name !~ '^(linera|pg_stat_statements)\.'
 
---@ begin_defaults: the transaction has the settings of a new session, apart from these
-BEGIN; RESET ALL; SET client_encoding = 'UTF8'; SET client_min_messages = error; SET standard_conforming_strings = on
+--@ use_defaults: until a rollback, the settings of a new session, apart from these
+RESET ALL; SET client_encoding = 'UTF8'; SET client_min_messages = error; SET standard_conforming_strings = on
 
 --@ server_values: a subquery, given whether the client's settings are a pooler's; those that neither the database nor all roles override
 (SELECT name, boot_val, CASE name WHEN 'standard_conforming_strings' THEN reset_val WHEN 'client_min_messages' THEN reset_val ELSE setting END AS value,
@@ -238,7 +257,7 @@ BEGIN; RESET ALL; SET client_encoding = 'UTF8'; SET client_min_messages = error;
         SELECT name FROM {stored_settings} s WHERE setrole = (SELECT oid FROM pg_roles WHERE rolname = session_user)) AS is_hidden
 FROM pg_settings WHERE name = ANY ({meaningful}) AND name NOT IN (SELECT name FROM {stored_settings} s WHERE setrole = 0))
 
---@ hidden_settings: after begin_defaults, given as for server_values
+--@ hidden_settings: after use_defaults, given as for server_values
 SELECT CASE WHEN name = ANY ({of_values}) OR name = 'default_transaction_isolation' THEN 'change' ELSE 'warning' END, 'setting ' || name,
     'this role or its connection overrides the value of the source''s server, which therefore stays behind; '
     'set it for the source database, use another role'
@@ -290,7 +309,7 @@ WHERE rolname = current_user AND grantee <> defaclrole AND defaclobjtype IN ('r'
 --@ unvalidated: a subquery, given the replica's earlier relation_names; the checks that the rows of a copy may violate
 (SELECT oid, conname, coninhcount, CASE conrelid WHEN 0 THEN 'DOMAIN ' || contypid::regtype ELSE 'TABLE ' || conrelid::regclass END AS owner
 FROM pg_constraint WHERE contype = 'c' AND NOT convalidated AND conislocal
-    AND CASE conrelid WHEN 0 THEN cardinality({1}::text[]) = 0 ELSE conrelid::regclass::text <> ALL ({1}::text[]) END)
+    AND CASE conrelid WHEN 0 THEN cardinality({1}::text[]) = 0 ELSE conrelid IN (SELECT oid FROM {relations} r WHERE name <> ALL ({1}::text[])) END)
 
 --@ postpone_unvalidated: a generator, given as for unvalidated
 SELECT 'CREATE TABLE IF NOT EXISTS linera_migrate.postponed (statements text); '
@@ -314,20 +333,21 @@ SELECT coalesce(array_agg(name), ARRAY[]::text[]) FROM {relations} r WHERE relki
 
 --@ shape: what must be equal on both sides, given the other's relation_names
 SELECT object FROM (
-    SELECT 'relation ' || name AS object FROM {relations} r WHERE relkind IN ('r', 'p', 'S', 'm')
+    SELECT concat(CASE WHEN relkind = 'r' AND relpersistence = 'u' THEN 'unlogged ' END, 'relation ', name) AS object
+        FROM {relations} r WHERE relkind IN ('r', 'p', 'S', 'm')
     UNION ALL SELECT format('column %s.%I %s', name, attname, format_type(atttypid, atttypmod))
         FROM {relations} r JOIN pg_attribute ON attrelid = r.oid
         WHERE relkind = 'r' AND attnum > 0 AND NOT attisdropped AND name IN (SELECT unnest({1}::text[]))
     UNION ALL SELECT concat(name, ' as a child of ', inhparent::regclass, ' ' || pg_get_expr(relpartbound, oid))
         FROM {relations} r JOIN pg_inherits ON inhrelid = oid WHERE relkind IN ('r', 'p') AND name IN (SELECT unnest({1}::text[]))
     UNION ALL SELECT format('value %L of %s', enumlabel, enumtypid::regtype) FROM pg_enum
-    UNION ALL SELECT 'large objects that were created at the ' || side FROM linera_migrate.state WHERE EXISTS (TABLE pg_largeobject_metadata)) o
+        WHERE cardinality({choice}) = 0 OR ('pg_type'::regclass::oid, enumtypid) NOT IN {left_out}) o
 ORDER BY convert_to(object, 'UTF8')
 
 --@ column_versions: given names to omit, and a prefix; for each table, a text that changes with any column, even if a conversion keeps its type
 SELECT name, concat({2}, r.oid, string_agg(concat_ws(' ', '', attnum, a.xmin), '' ORDER BY attnum))
 FROM {relations} r LEFT JOIN pg_attribute a ON attrelid = r.oid AND attnum > 0 AND NOT attisdropped
-WHERE relkind = 'r' AND name NOT IN (SELECT unnest({1}::text[])) GROUP BY name, r.oid
+WHERE {is_streamed} AND name NOT IN (SELECT unnest({1}::text[])) GROUP BY name, r.oid
 
 --@ new_relations: their OIDs and names, given the replica's relation_names. A sequence that a column owns comes with that column.
 SELECT array_agg(oid), string_agg(name, ', ' ORDER BY name) FROM {relations} r
@@ -346,18 +366,18 @@ FROM {relations} r JOIN pg_inherits ON inhrelid = oid
 WHERE oid = ANY ({1}::oid[]) AND oid IN (SELECT inhrelid FROM pg_inherits WHERE inhparent <> ALL ({1}::oid[])) ORDER BY name, inhseqno
 
 --@ unpublished:
-SELECT name FROM {relations} r WHERE relkind = 'r'
+SELECT name FROM {relations} r WHERE {is_streamed}
     AND oid NOT IN (SELECT prrelid FROM pg_publication_rel JOIN pg_publication p ON p.oid = prpubid WHERE pubname = 'linera_migrate')
 
 --@ unstreamed: given the replica's relation_names. The primary may have replaced such a table by another of the same name.
 SELECT format('table %s is not streamed', name) FROM ({unpublished}) u WHERE name IN (SELECT unnest({1}::text[])) ORDER BY 1
 
 --@ uncopied:
-SELECT name FROM {relations} r WHERE relkind = 'r'
+SELECT name FROM {relations} r WHERE {is_streamed}
     AND oid NOT IN (SELECT srrelid FROM pg_subscription_rel JOIN {subscription} s ON s.oid = srsubid WHERE srsubstate = 'r')
 
 --@ unfollowed: a subquery; the tables that the subscription lacks
-(SELECT name FROM {relations} r WHERE relkind = 'r' AND oid NOT IN (SELECT srrelid FROM pg_subscription_rel JOIN {subscription} s ON s.oid = srsubid))
+(SELECT name FROM {relations} r WHERE {is_streamed} AND oid NOT IN (SELECT srrelid FROM pg_subscription_rel JOIN {subscription} s ON s.oid = srsubid))
 
 --@ unsubscribed:
 SELECT format('table %s is not subscribed', name) FROM {unfollowed} u ORDER BY 1
@@ -437,6 +457,7 @@ SELECT to_jsonb(s) ->> 'differences' FROM linera_catalog.subscriptions s WHERE n
 SELECT format('table %s has not been copied', name), NULL FROM ({uncopied}) u
 UNION ALL SELECT regexp_replace(line, '^only the publisher', 'only the primary'), substring(line FROM '^only the publisher has (definitions) ')
     FROM regexp_split_to_table({1}, '\n') line WHERE line ~ '^(only the publisher has |table .* is not published$)'
+UNION ALL SELECT 'its large objects are as old as the last start or sync', 'large objects' WHERE EXISTS {large_objects}
 UNION ALL SELECT 'the first copy has not caught up', NULL WHERE NOT EXISTS (TABLE linera_migrate.marker)
 UNION ALL SELECT 'the stream has stopped, so many transactions may be missing', NULL WHERE {2} IN ('paused', 'disabled')
 UNION ALL SELECT line, substring(line FROM '^(?:differs|only at the \w+): (.*)')
@@ -446,7 +467,7 @@ UNION ALL SELECT line, substring(line FROM '^(?:differs|only at the \w+): (.*)')
 SELECT state = 'disabled' FROM ({stream}) s
 
 --@ tables_left:
-SELECT (SELECT count(*) FROM ({uncopied}) u), count(*) FROM {relations} r WHERE relkind = 'r'
+SELECT (SELECT count(*) FROM ({uncopied}) u), count(*) FROM {relations} r WHERE {is_streamed}
 
 --@ lag:
 SELECT greatest(pg_current_wal_lsn() - confirmed_flush_lsn, 0) FROM {slot} s
@@ -534,6 +555,7 @@ UNION ALL SELECT format('sequence %s is used by an expression or a domain, so it
 --@ promote_warnings: given the stream's state
 SELECT 'PostgreSQL cannot tell whether the primary has created or replaced tables since the last "migrate status"; their rows are lost'
     WHERE NOT {is_linera}
+UNION ALL SELECT 'unlogged tables are as old as the last start or sync' WHERE EXISTS (SELECT FROM {relations} r WHERE relpersistence = 'u')
 UNION ALL SELECT 'the primary still seemed reachable, and stays writable' WHERE {1} = 'streaming'
 
 --@ populated_views: an array of names. A view comes after those that it names, and otherwise after older ones, which its functions may read.
@@ -589,7 +611,7 @@ SELECT relfilenode <> pg_catalog.pg_relation_filenode(oid) FROM pg_catalog.pg_cl
 --@ begin_sample:
 SAVEPOINT sample; SET LOCAL statement_timeout = '1s'
 
---@ row_queries: for each table, a query for the key and the hash of its rows; the key; and a query for the keys at both ends of the table
+--@ row_queries: given a relpersistence; for each such table, a query for the key and the hash of its rows; the key; and a query for the keys at both ends of the table
 SELECT name, format('SELECT pg_catalog.left(%s, 500) AS key, pg_catalog.md5(pg_catalog.convert_to(ROW(%s)::text, %L)) AS hash FROM ONLY %s',
         format(CASE ({encoding}) WHEN 'UTF8' THEN 'ROW(%s)::text'
             ELSE $$pg_catalog.encode(pg_catalog.convert_to(ROW(%s)::text, 'SQL_ASCII'), 'escape')$$ END, coalesce(key, columns)),
@@ -602,7 +624,8 @@ FROM (SELECT name, string_agg(quote_ident(attname), ', ' ORDER BY attnum) AS col
         string_agg(quote_ident(attname), ', ' ORDER BY place) FILTER (WHERE place IS NOT NULL) AS ascending,
         string_agg(quote_ident(attname) || ' DESC', ', ' ORDER BY place) FILTER (WHERE place IS NOT NULL) AS descending
     FROM {relations} r LEFT JOIN pg_attribute ON attrelid = r.oid AND attnum > 0 AND NOT attisdropped
+            AND (attgenerated = '' OR format('column %s.%I', name, attname) <> ALL ({choice}))
         LEFT JOIN (SELECT indrelid, indisprimary, indisreplident, k, place FROM pg_index, unnest(indkey) WITH ORDINALITY u (k, place)
             WHERE place <= indnkeyatts) i ON indrelid = r.oid AND k = attnum AND CASE relreplident WHEN 'i' THEN indisreplident ELSE indisprimary END
-    WHERE relkind = 'r' GROUP BY name) t
+    WHERE relkind = 'r' AND relpersistence = {1} GROUP BY name) t
 ORDER BY name

@@ -80,14 +80,15 @@ static status check_stream(struct migration_side *replica)
     else if (m->failing_since_us == 0)
         m->failing_since_us = m->now_us();
     else if (m->now_us() > m->failing_since_us + FAILING_US)
-        return status_hint(status_new(ST_WRONG_STATE, "the stream to the %s keeps failing: %s",
-                                      replica->name, side_cell(replica, 1)),
-                           "it continues when you remove the cause; then run this command again");
+        return status_hint(
+            status_new(ST_WRONG_STATE, "the stream to the %s keeps failing: %s", replica->name,
+                       side_cell(replica, 1)),
+            "it continues when you remove the cause; after a schema change, " OFFER_SYNC);
     if (strcmp(side_cell(replica, 0), "paused") != 0)
         return STATUS_OK;
     return status_hint(status_new(ST_WRONG_STATE, "the stream to the %s has paused: %s",
                                   replica->name, side_cell(replica, 1)),
-                       "remove the cause, and run \"migrate start\" again");
+                       OFFER_SYNC);
 }
 
 status migration_await(struct migration *m, const char *const *step)
@@ -197,6 +198,9 @@ status migration_status(struct migration *m)
     if (!m->primary->is_one_way)
         TRY_RETURN(migration_list_differences(m, differences));
     cJSON_ArrayForEach(each, differences) fprintf(stderr, "warning: %s\n", each->valuestring);
+    if (differences->child != NULL ||
+        strcmp(cJSON_GetObjectItem(o, "stream")->valuestring, "paused") == 0)
+        fputs("to repair this, " OFFER_SYNC "\n", stderr);
     if (differences->child != NULL && cJSON_IsNull(cJSON_GetObjectItem(o, "error")))
         cJSON_ReplaceItemInObject(o, "error", cJSON_CreateString(differences->child->valuestring));
     return STATUS_OK;

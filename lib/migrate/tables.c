@@ -1,12 +1,19 @@
 /* Keeps the tables of the primary and the replica the same, and all of them in the stream. */
 #include "migrate/migrate_internal.h"
 
-status migration_publish(struct migration_side *s)
+status side_need_publishable(struct migration_side *s)
 {
     TRY_RETURN(RUN(s, "unpublishable"));
-    if (PQntuples(s->result) > 0)
-        return status_new(ST_WRONG_STATE, "cannot publish %s at the %s: %s", side_cell(s, 0),
-                          s->name, side_cell(s, 1));
+    if (PQntuples(s->result) == 0)
+        return STATUS_OK;
+    return status_hint(status_new(ST_WRONG_STATE, "cannot publish %s at the %s: %s",
+                                  side_cell(s, 0), s->name, side_cell(s, 1)),
+                       "a new table can also be left out with --exclude-table");
+}
+
+status migration_publish(struct migration_side *s)
+{
+    TRY_RETURN(side_need_publishable(s));
     return GENERATE(s, "publish");
 }
 
@@ -68,18 +75,12 @@ static status add_definitions(struct migration *m, cJSON *array)
         add_text(array,
                  arena_printf(m->arena,
                               "the rows of table %s have not been compared since its columns "
-                              "changed; run \"migrate start\"",
+                              "changed; " OFFER_SYNC,
                               d->name));
+    TRY_RETURN(migration_run_both(m, STEP("has_unstreamed")));
+    if (side_is_true(m->primary, 0) && !side_is_true(m->replica, 0))
+        add_text(array, "the large objects have not been copied");
     return STATUS_OK;
-}
-
-static status set_in_state(struct migration_side *s, const char *column, const char *value)
-{
-    TRY_RETURN(RUN(s, "from_state", column));
-    if (strcmp(side_cell(s, 0), value) == 0)
-        return STATUS_OK;
-    TRY_RETURN(GENERATE(s, "add_to_state", column));
-    return GENERATE(s, "set_in_state", column, value);
 }
 
 status migration_read_digest(struct migration *m, const char **out)
@@ -95,8 +96,8 @@ status migration_read_digest(struct migration *m, const char **out)
 
 status migration_remember(struct migration *m, const char *digest, const char *differences)
 {
-    TRY_RETURN(set_in_state(m->replica, "differences", differences));
-    return set_in_state(m->primary, "digest", digest);
+    TRY_RETURN(side_set_in_state(m->replica, "differences", differences));
+    return side_set_in_state(m->primary, "digest", digest);
 }
 
 status migration_note_equal(struct migration *m)
@@ -130,17 +131,11 @@ status migration_list_differences(struct migration *m, cJSON *array)
 static status read_columns(struct migration *m, const char *except, struct difference **out)
 {
     struct migration_side *sides[] = {&m->source, &m->target};
-    struct named_texts     lists[2] = {{0}};
+    struct named_texts     lists[2];
 
-    for (size_t i = 0; i < ARRAY_LEN(sides); i++) {
-        TRY_RETURN(RUN(sides[i], "column_versions", except, sides[i]->name));
-        const PGresult *rows = side_keep_result(sides[i]);
-
-        lists[i].items = ARENA_ARRAY(m->arena, struct named_text, (size_t)PQntuples(rows));
-        for (int k = 0; k < PQntuples(rows); k++)
-            lists[i].items[lists[i].count++] =
-                (struct named_text){PQgetvalue(rows, k, 0), PQgetvalue(rows, k, 1)};
-    }
+    for (size_t i = 0; i < ARRAY_LEN(sides); i++)
+        TRY_RETURN(
+            side_read_texts(sides[i], STEP("column_versions", except, sides[i]->name), &lists[i]));
     *out = differences_between(m->arena, &lists[0], &lists[1]);
     return STATUS_OK;
 }
@@ -165,9 +160,7 @@ status migration_compare_schemas(struct migration *m)
     status st = compare_shapes(m, list);
 
     if (st_ok(st) && list->child != NULL)
-        st = status_hint(status_new(ST_WRONG_STATE, "%s", list->child->valuestring),
-                         "make the columns, types and partitions equal, and run \"migrate start\" "
-                         "again, which adopts the primary's new tables");
+        st = status_hint(status_new(ST_WRONG_STATE, "%s", list->child->valuestring), OFFER_SYNC);
     cJSON_Delete(list);
     return st;
 }
@@ -178,7 +171,7 @@ static status need_no_table(struct migration_side *s, const char *step)
     if (PQntuples(s->result) == 0)
         return STATUS_OK;
     return status_hint(status_new(ST_WRONG_STATE, "table %s has not been copied", side_cell(s, 0)),
-                       "run \"migrate start\" again");
+                       OFFER_SYNC);
 }
 
 status migration_check_complete(struct migration *m)
@@ -225,7 +218,7 @@ static status need_no_leftovers(struct migration *m)
         return STATUS_OK;
     return status_hint(status_new(ST_WRONG_STATE, "only the %s has %s", m->replica->name,
                                   side_cell(m->replica, 1)),
-                       "rename or drop it there as at the %s, and run this command again",
+                       OFFER_SYNC ", or rename it there as at the %s, which saves a copy",
                        m->primary->name);
 }
 

@@ -3,8 +3,6 @@
 #include "migrate/migrate_internal.h"
 
 enum { DIFFERENCES_MAX = 100, ATTEMPTS_MAX = 5 }; /* for each table */
-/* The columns of the step row_queries. */
-enum { TABLE_NAME, TABLE_ROWS, TABLE_KEY, TABLE_ENDS };
 
 /* ---- snapshots ---- */
 
@@ -55,7 +53,7 @@ static status open_snapshots(struct migration *m, uint64_t deadline_us, const PG
     TRY_RETURN(RUN(m->primary, "function_path"));
     const char *path = side_copy_cell(m->primary, 0);
 
-    TRY_RETURN(RUN(m->primary, "row_queries"));
+    TRY_RETURN(RUN(m->primary, "row_queries", "p"));
     *tables = side_keep_result(m->primary);
     m->deadline_us = MIN(deadline_us, outer_us);
     status st = m->replica->is_linera ? snapshots_for_linera(m) : snapshots_for_postgresql(m);
@@ -70,8 +68,7 @@ static status open_snapshots(struct migration *m, uint64_t deadline_us, const PG
         return st;
     }
     TRY_RETURN(resumed);
-    TRY_RETURN(RUN(&m->source, "set_path", path));
-    return RUN(&m->target, "set_path", path);
+    return migration_run_both(m, STEP("set_path", path));
 }
 
 static status close_snapshots(struct migration *m)
@@ -184,7 +181,7 @@ static status list_differences(struct migration *m, const char *table, const cha
 }
 
 /* A sum needs neither a sort nor a transfer of the rows. Each result also has their number. */
-static status compare_sums(struct migration *m, const char *query, bool *differs)
+status migration_compare_sums(struct migration *m, const char *query, bool *differs)
 {
     TRY_RETURN(query_both(m, arena_printf(m->arena,
                                           "SELECT count(*), sum(('x' || pg_catalog.left(hash, 16))"
@@ -202,7 +199,7 @@ static status verify_table(struct migration *m, const PGresult *tables, int i, c
                *query = PQgetvalue(tables, i, TABLE_ROWS);
     bool differs;
 
-    TRY_RETURN(compare_sums(m, query, &differs));
+    TRY_RETURN(migration_compare_sums(m, query, &differs));
     double count = strtod(side_cell(m->primary, 0), NULL);
 
     if (differs) {
@@ -241,6 +238,8 @@ status migration_verify(struct migration *m)
     cJSON_AddNumberToObject(m->report, "tables", PQntuples(tables));
     cJSON_AddNumberToObject(m->report, "rows", rows);
     fprintf(stderr, "compared %.0f rows in %d tables\n", rows, PQntuples(tables));
+    if (list->child != NULL)
+        fputs("to copy the tables that differ again, " OFFER_SYNC "\n", stderr);
     return STATUS_OK;
 }
 
@@ -260,19 +259,18 @@ static status compare_ends(struct migration *m, const PGresult *tables, int i, b
     *differs = (a[0] == '\0') != (b[0] == '\0');
     if (a[0] == '\0' || b[0] == '\0')
         return STATUS_OK;
-    return compare_sums(m,
-                        arena_printf(m->arena, "%s WHERE (%s) IN (%s, %s)",
-                                     PQgetvalue(tables, i, TABLE_ROWS),
-                                     PQgetvalue(tables, i, TABLE_KEY), a, b),
-                        differs);
+    return migration_compare_sums(m,
+                                  arena_printf(m->arena, "%s WHERE (%s) IN (%s, %s)",
+                                               PQgetvalue(tables, i, TABLE_ROWS),
+                                               PQgetvalue(tables, i, TABLE_KEY), a, b),
+                                  differs);
 }
 
 /* NO_DATA: it takes too long. */
 static status compare_quickly(struct migration *m, const char *query, bool *differs)
 {
-    TRY_RETURN(RUN(&m->source, "begin_sample"));
-    TRY_RETURN(RUN(&m->target, "begin_sample"));
-    status st = compare_sums(m, query, differs);
+    TRY_RETURN(migration_run_both(m, STEP("begin_sample")));
+    status st = migration_compare_sums(m, query, differs);
 
     if (!st_ok(st)) {
         if (!has_state(st, "57014") || !side_is_open(&m->source) || !side_is_open(&m->target))
@@ -294,12 +292,23 @@ static status compare_table(struct migration *m, const PGresult *tables, int i, 
     status      st = STATUS_NO_DATA;
 
     if (extent == ALL_ROWS || PQgetisnull(tables, i, TABLE_KEY))
-        st = compare_sums(m, query, differs);
+        st = migration_compare_sums(m, query, differs);
     else if (extent == ALL_IF_QUICK)
         st = compare_quickly(m, query, differs);
     if (st == STATUS_NO_DATA)
         st = compare_ends(m, tables, i, differs);
     return st_ok(st) && *differs ? confirm_difference(m, PQgetvalue(tables, i, TABLE_NAME)) : st;
+}
+
+static status compare_with_retries(struct migration *m, const PGresult *tables, int i,
+                                   enum extent extent, bool *differs)
+{
+    status st;
+
+    for (int attempts = 1; needs_retry(st = compare_table(m, tables, i, extent, differs), attempts);
+         attempts++)
+        TRY_RETURN(renew_snapshots(m, st, m->now_us() + SNAPSHOTS_US));
+    return about_table(st, PQgetvalue(tables, i, TABLE_NAME));
 }
 
 static bool is_listed(const struct difference *list, const char *name)
@@ -309,17 +318,15 @@ static bool is_listed(const struct difference *list, const char *name)
     return list != NULL;
 }
 
-static status refuse_rows(const struct migration *m, const char *table, bool is_altered)
+static status refuse_rows(const char *table, bool is_altered)
 {
     if (!is_altered)
         return status_hint(status_new(ST_WRONG_STATE, "the rows of table %s differ", table),
-                           "\"migrate verify\" lists them; repair them, or use --no-compare");
-    return status_hint(
-        status_new(ST_WRONG_STATE, "the rows of table %s differ after a change of its columns",
-                   table),
-        "the values that a schema change computes are not streamed; \"migrate verify\" lists the "
-        "rows, and UPDATE ... SET c = c at the %s sends them again",
-        m->primary->name);
+                           "\"migrate verify\" lists them; " OFFER_SYNC ", or use --no-compare");
+    return status_hint(status_new(ST_WRONG_STATE,
+                                  "the rows of table %s differ after a change of its columns",
+                                  table),
+                       "the values that a schema change computes are not streamed; " OFFER_SYNC);
 }
 
 static status compare_tables(struct migration *m, const PGresult *tables,
@@ -333,16 +340,11 @@ static status compare_tables(struct migration *m, const PGresult *tables,
         enum extent extent = is_altered               ? ALL_ROWS
                              : m->now_us() < until_us ? ALL_IF_QUICK
                                                       : BOTH_ENDS;
-        status      st;
 
-        if (!is_altered && !samples)
-            continue;
-        for (int attempts = 1;
-             needs_retry(st = compare_table(m, tables, i, extent, &differs), attempts); attempts++)
-            TRY_RETURN(renew_snapshots(m, st, m->now_us() + SNAPSHOTS_US));
-        TRY_RETURN(about_table(st, name));
+        if (is_altered || samples)
+            TRY_RETURN(compare_with_retries(m, tables, i, extent, &differs));
         if (differs)
-            return refuse_rows(m, name, is_altered);
+            return refuse_rows(name, is_altered);
     }
     return STATUS_OK;
 }
@@ -364,5 +366,32 @@ status migration_compare_rows(struct migration *m, bool samples)
     TRY_RETURN(st);
     TRY_RETURN(compare_tables(m, tables, altered, samples));
     TRY_RETURN(close_snapshots(m));
+    return differences_record(m, altered);
+}
+
+status migration_list_unequal(struct migration *m, const struct difference *only,
+                              struct difference **out)
+{
+    const PGresult    *tables;
+    struct difference *altered, *unequal = NULL;
+
+    TRY_RETURN(migration_list_altered(m, &altered));
+    TRY_RETURN(open_snapshots(m, UINT64_MAX, &tables));
+    for (int i = 0; i < PQntuples(tables); i++) {
+        const char *name = PQgetvalue(tables, i, TABLE_NAME);
+        bool        differs = false;
+
+        if (only == NULL || is_listed(only, name))
+            TRY_RETURN(compare_with_retries(m, tables, i, ALL_ROWS, &differs));
+        if (differs)
+            unequal = difference_push(m->arena, unequal, name);
+    }
+    TRY_RETURN(close_snapshots(m));
+    for (struct difference **at = &altered; *at != NULL;)
+        if (is_listed(unequal, (*at)->name) || (only != NULL && !is_listed(only, (*at)->name)))
+            *at = (*at)->next;
+        else
+            at = &(*at)->next;
+    *out = unequal;
     return differences_record(m, altered);
 }

@@ -25,6 +25,31 @@ static status read_side(struct admin *a, struct migration_side *s, const char *v
     return STATUS_OK;
 }
 
+/* The options --exclude-KIND and --exclude, as one array of names. */
+static cJSON *read_excluded(const struct admin *a)
+{
+    static const char *const options[][2] = {{"exclude_schema", "schema "},
+                                             {"exclude_table", "table "},
+                                             {"exclude_extension", "extension "},
+                                             {"exclude_role", "role "},
+                                             {"exclude", ""}};
+    cJSON                   *names = cJSON_CreateArray();
+    const cJSON             *each;
+
+    for (size_t i = 0; i < ARRAY_LEN(options); i++) {
+        cJSON_ArrayForEach(each, cJSON_GetObjectItem(a->values, options[i][0]))
+        {
+            const char *kind = options[i][1], *name = each->valuestring;
+            bool        lacks_schema = strcmp(kind, "table ") == 0 && strchr(name, '.') == NULL;
+
+            cJSON_AddItemToArray(
+                names, cJSON_CreateString(arena_printf(a->arena, "%s%s%s", kind,
+                                                       lacks_schema ? "public." : "", name)));
+        }
+    }
+    return names;
+}
+
 static void print_findings(const cJSON *report)
 {
     const cJSON *f;
@@ -36,9 +61,9 @@ static void print_findings(const cJSON *report)
 
 static status run(struct admin *a, status (*verb)(struct migration *), int *exit)
 {
-    bool is_long =
-        (verb == migration_check || verb == migration_start || verb == migration_verify) &&
-        !a->options.has_timeout;
+    bool is_long = (verb == migration_check || verb == migration_start ||
+                    verb == migration_verify || verb == migration_sync) &&
+                   !a->options.has_timeout;
     uint64_t         pause_max_us = (uint64_t)number_of(a->values, "max_pause_us");
     struct migration m = {.source = {.migration = &m, .name = "source"},
                           .target = {.migration = &m, .name = "target"},
@@ -51,6 +76,7 @@ static status run(struct admin *a, status (*verb)(struct migration *), int *exit
                           .pg_dump = text_of(a->values, "pg_dump"),
                           .is_one_way = flag_of(a->values, "one_way"),
                           .skips_sample = flag_of(a->values, "no_compare"),
+                          .is_dry_run = flag_of(a->values, "dry_run"),
                           .is_forced = flag_of(a->values, "force"),
                           .accepted = cJSON_GetObjectItem(a->values, "accept"),
                           .now_us = now_us,
@@ -60,18 +86,22 @@ static status run(struct admin *a, status (*verb)(struct migration *), int *exit
     TRY_RETURN(read_side(a, &m.target, "LINERA_MIGRATE_TARGET"));
     unsetenv("PGTZ"); /* libpq would send these two, and so hide the values of the source */
     unsetenv("PGDATESTYLE");
+    cJSON *excluded = read_excluded(a);
+
+    m.excluded = excluded;
     m.report = http_document();
     catch_interrupts();
     status st = verb(&m);
 
     migration_close(&m);
-    if (verb == migration_start || !st_ok(st))
+    if (verb == migration_start || verb == migration_sync || !st_ok(st))
         print_findings(m.report);
     if (st_ok(st))
         print_answer(a, m.report, exit);
     if (m.has_errors)
         *exit = m.lacks_privileges ? CLI_NOT_AUTHORISED : CLI_VIOLATION;
     cJSON_Delete(m.report);
+    cJSON_Delete(excluded);
     return st;
 }
 
@@ -102,6 +132,11 @@ status verb_migrate_status(struct admin *a, int *exit)
 status verb_migrate_verify(struct admin *a, int *exit)
 {
     return run(a, migration_verify, exit);
+}
+
+status verb_migrate_sync(struct admin *a, int *exit)
+{
+    return run(a, migration_sync, exit);
 }
 
 status verb_migrate_cutover(struct admin *a, int *exit)

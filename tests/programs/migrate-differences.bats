@@ -117,7 +117,7 @@ sees_changes() {
 @test "rows that a schema change has computed on each side are reported until they are equal" {
     started "$LINERA"
     for side in "$TARGET" "$SOURCE"; do at "$side" 'alter table t add created timestamptz default now()'; done
-    reports error 'the rows of table public.t have not been compared since its columns changed; run "migrate start"'
+    reports error 'the rows of table public.t have not been compared since its columns changed; run "migrate sync"'
     refuses 'the rows of table public.t differ after a change of its columns' migrate start
     at "$SOURCE" 'update t set created = created'
     migrate start
@@ -129,7 +129,7 @@ notices_conversion() {
     at "$SOURCE" 'truncate t' "insert into t (v) values ('a')" 'vacuum full t'
     reports error null
     at "$SOURCE" 'alter table t alter v type text using upper(v)'
-    reports error 'the rows of table public.t have not been compared since its columns changed; run "migrate start"'
+    reports error 'the rows of table public.t have not been compared since its columns changed; run "migrate sync"'
     refute migrate promote target --yes
 }
 
@@ -151,13 +151,15 @@ notices_conversion() {
     converges "$SOURCE" "$TARGET"
 }
 
-@test "a database does not leave its tenant" {
+@test "a database does not leave its tenant for an owner outside it" {
     replicating_postgres
-    SOURCE="$POSTGRES dbname=postgres"
+    at "$POSTGRES" 'create role boss' 'create database old owner boss'
+    SOURCE="$POSTGRES dbname=old"
+    q 'create role boss'
     linera-admin tenant create shop
     run -5 migrate check
-    [[ $output == *'would leave the tenant shop'* ]]
-    refuses 'would leave the tenant' migrate start
+    [[ $output == *'role boss'*'not in the same tenant'* ]]
+    refuses 'not in the same tenant' migrate start
 }
 
 # names_errors OBJECT...: check has errors for exactly these, start refuses, and both pass if they are accepted.

@@ -136,15 +136,13 @@ there_and_back() {
     [[ $output == *'is incomplete'*public.lost* ]]
 }
 
-@test "large objects stop a cutover even if both sides have some, and a promotion" {
+@test "large objects that have not been copied are reported, and stop a promotion" {
     postgres_shop
     migrate start
     at "$SOURCE" 'select lo_create(7)'
-    at "$TARGET" 'select lo_create(7)'
-    refuses 'only the source has large objects' migrate cutover
-    await_answer 'select differences from linera_catalog.subscriptions' 'only the publisher has table pg_catalog.pg_largeobject'
+    reports error 'the large objects have not been copied'
     stop_postgres
-    refuses pg_largeobject migrate promote target --yes
+    refuses 'large objects have not been copied' migrate promote target --yes
 }
 
 @test "a standby reports a table that was replaced or attached at the primary, and is not promoted without it" {
@@ -311,10 +309,8 @@ there_and_back() {
     at "$TARGET" 'alter subscription linera_migrate disable'
     until_true 30 at "$SOURCE" 'select pg_drop_replication_slot(slot_name) from pg_replication_slots'
     refuses 'has lost replication slot' migrate cutover
-    at "$SOURCE" 'select lo_create(0)'
-    refuses 'only the source has large objects' migrate cutover
     run -0 migrate promote target --yes --force
-    [[ $output == *'warning: '*'large objects'* ]]
+    [[ $output == *'warning: the copy is incomplete'* ]]
     [[ $output == *'sequence public.s is not'* && $output != *t_k_seq* ]]
 }
 

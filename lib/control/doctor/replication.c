@@ -81,8 +81,7 @@ bool doctor_has_schema_differences(const struct facts *s, const job_record *j, s
         return false;
     out->what = arena_printf(s->a, "%s (job %" PRIu64 ") finds different schemas: %s",
                              j->description, j->id, j->warnings[0]);
-    out->advice =
-        "make the columns equal, and adopt new tables: " COMMAND("linera-admin migrate start");
+    out->advice = "apply the primary's changes: " COMMAND("linera-admin migrate sync");
     return true;
 }
 
