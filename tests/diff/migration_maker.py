@@ -1,5 +1,6 @@
 """For tests/diff/migrations: random source databases. `@` in a text stands for a suffix that makes the names of roles unique."""
 import dataclasses
+import re
 
 # The encoding, the locale, and a word that the encoding has.
 LOCALES = [("UTF8", "C.UTF-8", "Grüße 世界")] * 4 + [
@@ -68,12 +69,49 @@ FEATURES = [
     ("atomic", 14, "create function app.first() returns text language sql begin atomic select v from app.plain where id = 1; end", "select app.first()"),
     ("later", 16, "create function app.later() returns boolean language sql as $$ select '1' is json $$", "select app.later()"),
     ("infinite", 17, "create table app.spans (id int primary key, i interval); insert into app.spans values (1, 'infinity')", "table app.spans"),
+    ("unlogged", 13, "create unlogged table app.cache (n int); insert into app.cache values (1), (1)", "table app.cache"),
+    ("large objects", 13, "select lo_from_bytea(77, 'large'); grant select on large object 77 to reader@", "select lo_get(77)"),
     ("odd names", 13, 'create table "odd ""one"."a.b" ("it\'s" int primary key); insert into "odd ""one"."a.b" values (1)', 'table "odd ""one"."a.b"')]
+# Schema changes during the move: what they need, their transactions, and a query. T is a name of their own, for a table with these rows.
+CHANGED_TABLE = "create table T (id int primary key, n int, v text); insert into T select g, g, 'v' || g from generate_series(1, 5) g"
+ROW = "insert into T values (6, 6, 'new')"
+CHANGES = [
+    ("", ["alter table T add w text", "insert into T values (6, 6, 'new', 'w')"], ""),
+    ("", ["alter table T add w int not null default 3", ROW], ""),
+    ("", ["alter table T add w float8 default random()"], ""),
+    ("", ["alter table T add w serial", ROW], ""),
+    ("", ["alter table T add w int generated always as (n * 2) stored", ROW], ""),
+    ("", [ROW, "alter table T drop n", "update T set v = 'u'"], ""),
+    ("", [ROW, "alter table T rename n to m", "update T set m = 0"], ""),
+    ("", ["alter table T drop v; alter table T add v text"], ""),
+    ("", ["alter table T alter v type text using upper(v)"], ""),
+    ("create view T_v as select id from T", ["alter table T alter n type numeric using n / 2.0", ROW], "select * from T_v order by 1"),
+    ("", [ROW, "alter table T rename to T_new", "delete from T_new where id = 1"], "select * from T_new order by 1"),
+    ("", [ROW, "drop table T"], "select to_regclass('T')"),
+    ("", [ROW, f"drop table T; {CHANGED_TABLE}"], ""),
+    ("", [ROW, "update T set n = -1", "update T set n = id", "alter table T add check (n > 0), add unique (n), alter v set not null"],
+     "insert into T values (9, 1, 'v')"),
+    ("", ["create table T_child (id int primary key references T); insert into T_child values (1)"], "delete from T"),
+    ("", ["alter table T drop constraint PKEY, add primary key (n)", "update T set id = 0"], "select * from T order by n"),
+    ("", ["alter table T enable row level security; create policy one on T to reader@ using (id = 1)"], "set role reader@; select * from T order by 1"),
+    ("", ["revoke select on T from reader@; grant select (id) on T to reader@"], "set role reader@; table T"),
+    ("create function T_f(int) returns int language sql as 'select 1'; create view T_v as select T_f(1)",
+     ["drop function T_f cascade; create function T_f(int) returns text language sql as 'select 2::text'; create view T_v as select T_f(1)"], "table T_v"),
+    ("", ["create function T_f() returns trigger language plpgsql as 'begin new.n = 0; return new; end';"
+          "create trigger zero before insert on T for each row execute function T_f()", ROW], "begin; insert into T values (7) returning n; rollback"),
+    ("create type T_e as enum ('a', 'c'); alter table T add e T_e default 'a'", ["alter type T_e add value 'b' before 'c'", "update T set e = 'b'"], ""),
+    ("create type T_e as enum ('a', 'c'); alter table T add e T_e default 'a'", ["alter type T_e rename value 'a' to 'b'", ROW], ""),
+    ("create table T_p (like T including all) partition by range (id); create table T_1 partition of T_p for values from (0) to (10)",
+     ["insert into T_p values (1)", "drop table T_1; create table T_2 partition of T_p for values from (0) to (20); insert into T_p values (11)",
+      "alter table T_p add w int default 1"], "select * from T_p order by 1"),
+    ("create table T_p (like T including all) partition by range (id)", ["alter table T_p attach partition T for values from (0) to (10)", ROW],
+     "select * from T_p order by 1"),
+    ("alter table T set unlogged", ["alter table T set logged", ROW], ""),
+    ("", ["create materialized view T_m as select count(*) from T; create index on T (lower(v)); comment on column T.v is 'v'"], "table T_m")]
 # The word that the error must have, its first version, and what a superuser does to cause it.
 OBSTACLES = [
     ("replica identity", 13, "create table app.nokey (n int); alter table app.nokey owner to owner@"),
-    ("app.cache", 13, "create unlogged table app.cache (n int primary key); alter table app.cache owner to owner@"),
-    ("large", 13, "select lo_create(0)"), ("pageinspect", 13, "create extension pageinspect"),
+    ("pageinspect", 13, "create extension pageinspect"),
     ("transform_null_equals", 13, "alter database db@ set transform_null_equals = on"),
     ("8 KiB", 13, "create index on app.plain (v); insert into app.plain select g, case g when 200 then repeat('a', 9000) end from generate_series(2, 200) g"),
     ("index app.wide", 13, """create table app.pairs (id int primary key, a text); alter table app.pairs owner to owner@;
@@ -121,6 +159,7 @@ class Source:
     settings: list = dataclasses.field(default_factory=list)       # statements of a superuser
     schema: list = dataclasses.field(default_factory=list)         # statements of the owner
     obstacles: dict = dataclasses.field(default_factory=dict)      # a word of its error -> the statement
+    changes: list = dataclasses.field(default_factory=list)        # transactions of the owner during the move
     probes: list = dataclasses.field(default_factory=list)
     tables: list = dataclasses.field(default_factory=list)         # the name, and the values of a row
 
@@ -134,6 +173,19 @@ def add_table(r, source, number, word):
     # Money is printed as in the locale C, which check says.
     shown = ", ".join(f"c{i}::numeric" if kind == "money" else f"c{i}" for i, (kind, _) in enumerate(columns))
     source.probes.append(f"select id, {shown} from {name} order by id")
+
+
+def add_changes(r, source):
+    """The transactions of the chosen changes are interleaved."""
+    queues = []
+    for number, (needs, transactions, probe) in enumerate(r.sample(CHANGES, r.choice([0, 1, 1, 2, 4]))):
+        def named(sql, name=f"changed{number}"):
+            return re.sub(r"(?<!rename to )\bT(?=\b|_)", f"app.{name}", sql).replace("to T_", f"to {name}_").replace("PKEY", f"{name}_pkey")
+        source.schema.append(named(f"{CHANGED_TABLE}; {needs}"))
+        source.probes.append(named(probe or "select * from T order by 1"))
+        queues.append([named(sql) for sql in transactions])
+    while queues := [queue for queue in queues if queue]:
+        source.changes.append(r.choice(queues).pop(0))
 
 
 def add_settings(r, source, version, locales):
@@ -160,6 +212,7 @@ def make(r, version, locales):
         if r.random() < 0.4 and version >= since and (name != "wrapper" or version < 17):  # which builds indexes without a search path
             source.schema.append(sql)
             source.probes.append(probe)
+    add_changes(r, source)
     source.schema.append("grant usage on schema app to reader@; grant select on all tables in schema app to reader@")
     add_settings(r, source, version, locales)
     source.settings += r.sample(["revoke create on schema public from public", "alter schema public owner to owner@", "grant all on schema public to reader@"],
