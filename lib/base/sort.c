@@ -118,6 +118,14 @@ int sort_compare_slice(const void *a, const void *b, UNUSED void *ctx)
     return slice_cmp(*(const slice *)a, *(const slice *)b);
 }
 
+int sort_compare_u32(const void *a, const void *b, void *ctx)
+{
+    const uint32_t *x = a, *y = b;
+
+    (void)ctx;
+    return (*x > *y) - (*x < *y);
+}
+
 int sort_compare_u64(const void *a, const void *b, void *ctx)
 {
     uint64_t x, y;

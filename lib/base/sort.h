@@ -30,6 +30,6 @@ size_t sort_lower_bound(const void *base, size_t count, size_t size, const void 
 
 /* Comparators for C strings (elements are const char *) and slices in byte order, and for
  * uint64_t. */
-sort_compare_fn sort_compare_cstr, sort_compare_slice, sort_compare_u64;
+sort_compare_fn sort_compare_cstr, sort_compare_slice, sort_compare_u32, sort_compare_u64;
 
 #endif

@@ -150,14 +150,6 @@ static int compare_elements(const void *a, const void *b, void *ctx)
     return (x->value > y->value) - (x->value < y->value);
 }
 
-static int compare_u32(const void *a, const void *b, void *ctx)
-{
-    const uint32_t *x = a, *y = b;
-
-    (void)ctx;
-    return (*x > *y) - (*x < *y);
-}
-
 /* Find the writers of the longest list's elements, and the elements that should not have been
  * readable. */
 static void judge_longest(struct elle *e, struct elle_key *k)
@@ -180,7 +172,7 @@ static void judge_longest(struct elle *e, struct elle_key *k)
         if (sorted[i].value == sorted[i - 1].value && w != NULL && !is_aborted(e, w))
             k->suspect[k->suspect_count++] = sorted[i].at;
     }
-    sort_stable(e->heap, k->suspect, k->suspect_count, sizeof *k->suspect, compare_u32, NULL);
+    sort_stable(e->heap, k->suspect, k->suspect_count, sizeof *k->suspect, sort_compare_u32, NULL);
 }
 
 static int compare_ends(const void *a, const void *b, void *ctx)

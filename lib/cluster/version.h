@@ -33,6 +33,7 @@ enum { CLUSTER_VERSION_OLDEST = 5, CLUSTER_VERSION_NEWEST = 6 };
     X(RANGE_SPANS, 6, "ranges with several spans")                                                 \
     X(ROW_GROUPS, 6, "SSTables with row groups")                                                   \
     X(LARGE_VALUES, 6, "large values apart from their rows")                                       \
+    X(STANDBYS, 6, "a standby that follows its primary's schema")                                  \
     X(RECORDED_MIGRATIONS, 6, "a record of the catalog's migrations")
 
 enum gate {

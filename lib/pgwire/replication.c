@@ -62,6 +62,22 @@ static status create_slot(struct sql_session *s, const struct call *x)
         (const char *[]){d->name, arena_printf(x->a, LSN_FMT, LSN_ARGS(lsn)), snapshot, d->plugin});
 }
 
+static status send_rows(void *sink, slice rows)
+{
+    struct result_sink *k = sink;
+
+    return k->copy_out_row(k, rows);
+}
+
+static status send_table(struct sql_session *s, const struct call *x)
+{
+    struct result_sink *k = &x->connection->sink.base;
+
+    TRY_RETURN(k->copy_out_begin(k, COPY_BINARY, 0));
+    TRY_RETURN(session_send_table(s, x->command.lsn, (uint32_t)x->command.table_oid, send_rows, k));
+    return k->copy_out_end(k);
+}
+
 static status run(struct sql_session *s, void *call)
 {
     const struct call *x = call;
@@ -73,6 +89,8 @@ static status run(struct sql_session *s, void *call)
         return create_slot(s, x);
     case DROP_SLOT:
         return session_drop_slot(s, x->command.slot.name, x->command.waits);
+    case SEND_TABLE:
+        return send_table(s, x);
     case START_REPLICATION:
         break;
     }

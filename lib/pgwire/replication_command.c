@@ -85,6 +85,11 @@ static bool take_half(struct parser *p, uint64_t *lsn)
     return word.size > 0;
 }
 
+static bool take_lsn(struct parser *p, uint64_t *lsn)
+{
+    return take_half(p, lsn) && take(p, "/") && take_half(p, lsn);
+}
+
 /* An optional list in parentheses. */
 static bool take_options(struct parser *p)
 {
@@ -174,8 +179,9 @@ static status parse_arguments(struct parser *p)
     case START_REPLICATION:
         if (!take(p, "SLOT") || !take_name(p, &c->slot.name) || !take(p, "LOGICAL"))
             return refuse_physical();
-        return expect(take_half(p, &c->lsn) && take(p, "/") && take_half(p, &c->lsn) &&
-                      take_options(p));
+        return expect(take_lsn(p, &c->lsn) && take_options(p));
+    case SEND_TABLE:
+        return expect(take_lsn(p, &c->lsn) && take_half(p, &c->table_oid));
     }
     return STATUS_OK;
 }
@@ -185,7 +191,8 @@ status replication_command_parse(struct arena *a, slice text, struct replication
     static const char *const tags[] = {[IDENTIFY_SYSTEM] = "IDENTIFY_SYSTEM",
                                        [CREATE_SLOT] = "CREATE_REPLICATION_SLOT",
                                        [DROP_SLOT] = "DROP_REPLICATION_SLOT",
-                                       [START_REPLICATION] = "START_REPLICATION"};
+                                       [START_REPLICATION] = "START_REPLICATION",
+                                       [SEND_TABLE] = "LINERA_SEND_TABLE"};
     struct parser p = {a, slice_make(text.data, MIN(text.size, (size_t)COMMAND_SIZE_MAX)), out};
     size_t        verb = 0;
 

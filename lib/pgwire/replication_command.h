@@ -5,14 +5,15 @@
 
 #include "sql/session/commands/slots.h"
 
-enum replication_verb { IDENTIFY_SYSTEM, CREATE_SLOT, DROP_SLOT, START_REPLICATION };
+/* Only a standby sends LINERA_SEND_TABLE <lsn> <hexadecimal OID>. */
+enum replication_verb { IDENTIFY_SYSTEM, CREATE_SLOT, DROP_SLOT, START_REPLICATION, SEND_TABLE };
 
 struct replication_command {
     enum replication_verb  verb;
     const char            *tag;
     struct slot_definition slot; /* only CREATE_SLOT has more than the name */
     bool                   waits;
-    uint64_t               lsn;
+    uint64_t               lsn, table_oid;
     struct plugin_option  *options;
     size_t                 option_count;
 };

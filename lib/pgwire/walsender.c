@@ -197,6 +197,9 @@ static status send_interval(struct walsender *x)
 
 static status stream(struct walsender *x)
 {
+    TRY_RETURN(slot_reader_begin(&x->reader, x->connection->session));
+    if (x->reader.output.decoding.is_standby) /* it need not wait for the first interval */
+        TRY_RETURN(send_keepalive(x));
     while (!x->has_ended) {
         uint64_t next_us = env_deadline(x->env, INTERVAL_US);
         hlc_ts   to;

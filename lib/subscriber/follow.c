@@ -4,6 +4,7 @@
 
 #include "env/error_counts.h"
 #include "sql/knobs.h"
+#include "sql/session/commands/slots.h"
 #include "sql/session/monitor/timing.h"
 #include "sql/session/monitor/wait_history.h"
 #include "subscriber/pgoutput_reader.h"
@@ -20,10 +21,12 @@ struct follower {
     struct apply_worker   *w;
     struct pgoutput_reader reader;
     struct stream_change   event;
-    bool                   has_begin; /* `event` is a BEGIN that no batch has taken */
-    uint64_t               lsn;       /* all earlier transactions have been read */
+    bool                   has_begin;      /* `event` is a BEGIN that no batch has taken */
+    bool                   awaits_catalog; /* of a primary, which precedes all transactions */
+    uint64_t               lsn;            /* all earlier transactions have been read */
     progress_record        committing;
     uint64_t               rows;
+    struct standby_batch  *standby; /* the open batch, with follow_schema */
 };
 
 static uint64_t wall_us_of(int64_t timestamptz)
@@ -50,8 +53,12 @@ static status read_message(struct follower *x, uint64_t timeout_us)
         return source_unexpected(type);
     w->progress->sent_us = wall_us_of((int64_t)get_u64be(body.data + (is_data ? 17 : 9)));
     w->has_heard = true;
-    if (is_data)
-        return pgoutput_read(&x->reader, slice_from(body, DATA_HEADER_SIZE), &x->event);
+    if (is_data) {
+        TRY_RETURN(pgoutput_read(&x->reader, slice_from(body, DATA_HEADER_SIZE), &x->event));
+        bool is_lone = x->event.kind == CHANGE_MESSAGE && !x->event.is_transactional;
+
+        return is_lone == x->awaits_catalog ? STATUS_OK : source_unexpected(type);
+    }
     if (!x->reader.is_in_transaction)
         x->lsn = MAX(x->lsn, get_u64be(body.data + 1));
     return STATUS_NO_DATA;
@@ -84,7 +91,9 @@ static status apply_transaction(struct follower *x, struct applier *applier, siz
         if (x->event.kind == CHANGE_COMMIT)
             break;
         *size += x->event.before.size + x->event.after.size;
-        if (!is_skipped)
+        if (x->standby != NULL)
+            TRY_RETURN(standby_apply(x->standby, &x->event));
+        else if (!is_skipped)
             TRY_RETURN(applier_add(applier, &x->event));
     }
     x->lsn = MAX(x->lsn, x->event.lsn);
@@ -130,17 +139,27 @@ static status apply_batch(struct sql_context *c, struct arena *a, void *follower
     SCOPED(applier) struct applier applier;
     uint64_t until_us = env_deadline(w->env, BATCH_US), commit_us = wall_us_of(x->event.commit_us);
     size_t   size = 0;
+    bool     has_changed_schema = false;
 
     applier_init(&applier, c, a, &w->tables);
     applier.follower = w;
+    if (w->standby != NULL)
+        TRY_RETURN(standby_batch_new(w->standby, c, a, &x->standby));
     do {
         TRY_RETURN(apply_transaction(x, &applier, &size));
-        if (!KNOB_REACHED(size, APPLY_COMMIT_SIZE) && w->batch_lsn > w->single_until_lsn)
+        if (x->standby != NULL)
+            TRY_RETURN(standby_end_transaction(x->standby, &has_changed_schema));
+        if (!has_changed_schema && !KNOB_REACHED(size, APPLY_COMMIT_SIZE) &&
+            w->batch_lsn > w->single_until_lsn)
             TRY_RETURN(linger(x, until_us));
     } while (x->has_begin && !is_past_stop(x));
     TRY_RETURN(applier_flush(&applier));
     TRY_RETURN(applier_check_deferred(c));
     x->rows = applier.rows;
+    if (x->standby != NULL)
+        TRY_RETURN(standby_batch_finish(x->standby, &x->rows));
+    if (has_changed_schema)
+        TRY_RETURN(standby_update_tables(w, c, a, true));
     *p = *w->progress;
     ASSERT(applier.pending_count == 0); /* the position covers only written rows */
     ASSERT(x->has_begin || !x->reader.is_in_transaction);
@@ -215,34 +234,89 @@ status stream_acknowledge(struct apply_worker *w, bool wants_reply)
     return source_send(w->stream, 'd', slice_make(message, sizeof message));
 }
 
-status stream_follow(struct apply_worker *w)
+static const char *plugin_options(const struct apply_worker *w)
 {
     enum { BINARY_VERSION_MIN = 14 };
     const subscription_record *r = w->record;
-    struct follower            x = {w, .lsn = w->progress->applied_lsn};
     struct arena              *a = w->arena;
-    const char *names = source_quote_list(a, '"', r->publications, r->n_publications);
-    status      st;
+
+    if (r->follows_schema)
+        return "linera_standby 'true'";
+    return arena_printf(
+        a, "publication_names %s%s",
+        source_quote(a, '\'', source_quote_list(a, '"', r->publications, r->n_publications)),
+        r->is_binary && w->stream->version >= BINARY_VERSION_MIN ? ", binary 'true'" : "");
+}
+
+static status read_catalog(struct follower *x)
+{
+    struct apply_worker *w = x->w;
+
+    standby_free(w->standby);
+    w->standby = standby_new(w->server->heap, w->server->background.account,
+                             sql_server_system_id(w->server), w->owner_oid);
+    x->awaits_catalog = true;
+    for (w->standby_lsn = 0; w->standby_lsn == 0;) {
+        status st = read_message(x, w->source_options.silence_us);
+
+        if (st_ok(st))
+            st = standby_learn(w->standby, x->event.after, &w->standby_lsn);
+        if (st != STATUS_NO_DATA)
+            TRY_RETURN(st);
+        if (env_yield_due(w->env))
+            env_yield(w->env);
+    }
+    x->awaits_catalog = false;
+    x->lsn = w->standby_lsn;
+    return STATUS_OK;
+}
+
+static void follower_scoped_end(struct follower *x)
+{
+    pgoutput_reader_deinit(&x->reader);
+}
+
+static status open_stream(struct follower *x)
+{
+    struct apply_worker *w = x->w;
+    struct arena        *a = w->arena;
 
     ASSERT(w->stream == NULL);
     ASSERT(w->rows_copying == 0);
+    pgoutput_reader_init(&x->reader, env_heap(w->env));
+    x->reader.is_sql_ascii = w->source_options.is_sql_ascii;
+    x->reader.has_messages = w->record->follows_schema;
+    x->lsn = w->progress->applied_lsn;
     TRY_RETURN(source_open(w->env, &w->source_options, true, &w->stream));
-    TRY_RETURN(gaps_check_slot(w, &x.lsn));
-    TRY_RETURN(pairing_begin(w, w->stream->version, NULL));
+    TRY_RETURN(gaps_check_slot(w, &x->lsn));
+    if (!w->record->follows_schema)
+        TRY_RETURN(pairing_begin(w, w->stream->version, NULL));
     TRY_RETURN(source_begin(
         w->stream,
-        arena_printf(a,
-                     "START_REPLICATION SLOT %s LOGICAL " LSN_FMT
-                     " (proto_version '1', publication_names %s%s)",
-                     source_quote(a, '"', r->slot), LSN_ARGS(x.lsn), source_quote(a, '\'', names),
-                     r->is_binary && w->stream->version >= BINARY_VERSION_MIN ? ", binary 'true'"
-                                                                              : ""),
+        arena_printf(a, "START_REPLICATION SLOT %s LOGICAL " LSN_FMT " (proto_version '1', %s)",
+                     source_quote(a, '"', w->record->slot), LSN_ARGS(x->lsn), plugin_options(w)),
         'W'));
+    return w->record->follows_schema ? read_catalog(x) : STATUS_OK;
+}
+
+status stream_fetch_catalog(struct apply_worker *w)
+{
+    SCOPED(follower) struct follower x = {.w = w};
+
+    TRY_RETURN(open_stream(&x));
+    source_close(w->stream);
+    w->stream = NULL;
+    return standby_start(w);
+}
+
+status stream_follow(struct apply_worker *w)
+{
+    SCOPED(follower) struct follower x = {.w = w};
+
+    TRY_RETURN(open_stream(&x));
     w->progress->is_streaming = true;
     w->progress->sent_us = w->progress->received_us = env_wall_us(w->env);
-    pgoutput_reader_init(&x.reader, env_heap(w->env));
-    x.reader.is_sql_ascii = w->source_options.is_sql_ascii;
-    st = follow(&x);
-    pgoutput_reader_deinit(&x.reader);
-    return st;
+    if (w->standby != NULL)
+        TRY_RETURN(standby_start(w));
+    return follow(&x);
 }

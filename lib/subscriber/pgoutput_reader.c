@@ -172,6 +172,25 @@ static status take_event(struct pgoutput_reader *r, slice *m, struct stream_chan
     return c->kind != CHANGE_DELETE ? take_tuple(m, c->relations[0], "N", &c->after) : STATUS_OK;
 }
 
+static status take_message(const struct pgoutput_reader *r, slice m, struct stream_change *c)
+{
+    uint8_t     flags;
+    const char *prefix;
+    uint32_t    size;
+
+    *c = r->begin;
+    c->kind = CHANGE_MESSAGE;
+    TRY_RETURN(wire_take_u8(&m, &flags));
+    c->is_transactional = flags != 0;
+    TRY_RETURN(check(c->is_transactional == r->is_in_transaction, "it is out of order"));
+    TRY_RETURN(take_u64(&m, &c->lsn));
+    TRY_RETURN(wire_take_cstr(&m, &prefix));
+    c->before = slice_cstr(prefix);
+    TRY_RETURN(take_u32(&m, &size));
+    TRY_RETURN(wire_take_bytes(&m, size, &c->after));
+    return wire_take_end(m);
+}
+
 status pgoutput_read(struct pgoutput_reader *r, slice message, struct stream_change *out)
 {
     uint8_t kind;
@@ -179,6 +198,8 @@ status pgoutput_read(struct pgoutput_reader *r, slice message, struct stream_cha
     TRY_RETURN(wire_take_u8(&message, &kind));
     if (kind == 'R')
         return read_relation(r, message);
+    if (kind == CHANGE_MESSAGE && r->has_messages)
+        return take_message(r, message, out);
     if (kind == 'Y' || kind == 'O' || kind == 'M') /* a type, an origin, a custom message */
         return STATUS_NO_DATA;
     TRY_RETURN(check(kind != 0 && strchr(CHANGE_KINDS, kind) != NULL, "its type is unknown"));

@@ -14,6 +14,7 @@ struct pgoutput_reader {
     struct stream_change begin; /* of the current transaction */
     bool                 is_in_transaction;
     bool                 is_sql_ascii; /* the local database; the caller may set it */
+    bool                 has_messages; /* likewise: they are events */
 };
 
 void pgoutput_reader_init(struct pgoutput_reader *r, struct heap *heap);

@@ -1,6 +1,7 @@
 /* CREATE, ALTER and DROP SUBSCRIPTION. RENAME, OWNER TO and COMMENT are the generic ones for named
  * objects. */
 #include "env/store_thread.h"
+#include "cluster/version.h"
 #include "kv/kv.h"
 #include "rpc/message.h"
 #include "sql/catalog/history/journal.h"
@@ -26,6 +27,7 @@
     X(TWO_PHASE, "two_phase")                                                                      \
     X(DISABLE_ON_ERROR, "disable_on_error")                                                        \
     X(COMPARE_SCHEMAS, "compare_schemas")                                                          \
+    X(FOLLOW_SCHEMA, "follow_schema")                                                              \
     X(FAILOVER, "failover")                                                                        \
     X(PASSWORD_REQUIRED, "password_required")                                                      \
     X(RUN_AS_OWNER, "run_as_owner")                                                                \
@@ -122,6 +124,12 @@ static status store_options(struct statement *x)
         r->disables_on_error = x->is_on[DISABLE_ON_ERROR];
     if (x->is_given[COMPARE_SCHEMAS])
         r->compares_schemas = x->is_on[COMPARE_SCHEMAS];
+    if (x->is_on[FOLLOW_SCHEMA])
+        TRY_RETURN(gate_require(x->session->server->txns, GATE_STANDBYS));
+    r->follows_schema |= x->is_on[FOLLOW_SCHEMA];
+    if (r->follows_schema && (r->compares_schemas || x->is_given[LSN]))
+        return status_new(ST_INVALID_PARAMETER_VALUE, "a subscription with follow_schema cannot %s",
+                          r->compares_schemas ? "have compare_schemas" : "skip a transaction");
     return STATUS_OK;
 }
 
@@ -261,6 +269,8 @@ static status list_published(struct statement *x)
     const struct table_desc *t;
 
     TRY_RETURN(connect_to_source(x));
+    if (x->record->follows_schema) /* it ignores its publications */
+        return STATUS_OK;
     TRY_RETURN(warn_of_missing(x, names));
     TRY_RETURN(source_query(
         x->source, a,
@@ -311,6 +321,21 @@ static status store_tables(struct statement *x)
     for (size_t at = 0; umap_next(&x->published, &at, &oid, &value);) {
         added.oid = (uint32_t)oid;
         TRY_RETURN(subscribed_table_write(t, x->desc->oid, added.oid, &added, x->d.a));
+    }
+    return STATUS_OK;
+}
+
+/* The worker of a standby lists its tables itself. The job is locked. */
+static status copy_again(struct statement *x)
+{
+    struct txn        *t = x->d.c->txn;
+    subscribed_table **tables;
+    size_t             count;
+
+    TRY_RETURN(subscribed_tables_read(t, x->desc->oid, x->d.a, &tables, &count));
+    for (size_t i = 0; i < count && x->is_on[COPY_DATA]; i++) {
+        tables[i]->is_ready = false;
+        TRY_RETURN(subscribed_table_write(t, x->desc->oid, tables[i]->oid, tables[i], x->d.a));
     }
     return STATUS_OK;
 }
@@ -394,6 +419,7 @@ static status new_job(struct statement *x)
     x->job->database_oid = x->desc->database_oid;
     x->record->job = x->job->id;
     x->progress->subscription_oid = x->desc->oid;
+    x->progress->copies_schema = x->record->follows_schema && x->is_on[COPY_DATA];
     gaps_accept(x->d.c->env, x->session->server->txns, x->progress);
     set_enabled(x);
     return STATUS_OK;
@@ -407,7 +433,7 @@ static status create(struct statement *x, const PgQuery__CreateSubscriptionStmt 
     x->record->synchronous_commit = arena_strdup(x->d.a, "off");
     TRY_RETURN(read_options(x, s->options, s->n_options,
                             STORED_OPTIONS | 1 << CONNECT | 1 << ENABLED | 1 << CREATE_SLOT |
-                                1 << COPY_DATA | 1 << TWO_PHASE));
+                                1 << COPY_DATA | 1 << TWO_PHASE | 1 << FOLLOW_SCHEMA));
     TRY_RETURN(check_combination(x));
     if (x->is_on[CREATE_SLOT])
         TRY_RETURN(need_no_block(x->session, "CREATE SUBSCRIPTION ... WITH (create_slot = true)"));
@@ -472,7 +498,7 @@ static status alter(struct statement *x, const PgQuery__AlterSubscriptionStmt *s
     }
     TRY_RETURN(lock_job(x));
     if (refreshes)
-        TRY_RETURN(store_tables(x));
+        TRY_RETURN(x->record->follows_schema ? copy_again(x) : store_tables(x));
     if (s->kind == ALTER(ENABLED))
         set_enabled(x);
     if (x->is_given[SLOT_NAME]) {

@@ -5,6 +5,7 @@
 
 #include "base/metrics.h"
 #include "sql/catalog/replication/subscription.h"
+#include "sql/ddl/standby/standby.h"
 #include "sql/session/commands/utility.h"
 #include "subscriber/apply.h"
 #include "subscriber/source.h"
@@ -39,10 +40,13 @@ struct apply_worker {
     struct arena                 *arena;
     struct job_step              *step;
     subscription_record          *record;
+    uint32_t                      owner_oid;
     progress_record      *progress;     /* newer than the stored one, but has only committed work */
     struct umap           tables;       /* OID -> subscribed_table * */
     struct umap           new_pairings; /* those of them that the open transaction must store */
     struct source_options source_options;
+    struct standby       *standby; /* with follow_schema, once the primary has sent its catalog */
+    uint64_t              standby_lsn;      /* the position of that catalog */
     struct source        *stream;           /* NULL: not streaming */
     uint64_t              stored_lsn;       /* an applied_lsn that has committed */
     uint64_t              rows;             /* written, as in job_record.done */
@@ -109,10 +113,31 @@ void differences_main(struct env *env, void *worker);
 /* It also updates the node's metric. */
 void differences_set_count(struct apply_worker *w, size_t count);
 
+/* ---- standby.c: a subscription with follow_schema ---- */
+
+/* Whether it must create its objects, or copy a table, before it streams. */
+bool             standby_needs_copy(const struct apply_worker *w);
+/* w->standby has learned the primary's catalog: pair it, or create all objects. */
+status MAY_YIELD standby_start(struct apply_worker *w) MUST_CHECK;
+/* A row or a message. */
+status MAY_YIELD standby_apply(struct standby_batch *b, const struct stream_change *c) MUST_CHECK;
+/* After the batch has changed the schema: make w->tables the tables that exist. */
+status MAY_YIELD standby_update_tables(struct apply_worker *w, struct sql_context *c,
+                                       struct arena *a, bool are_ready) MUST_CHECK;
+/* After an error, with the job locked: have the next attempt copy standby_stale_table(). */
+status MAY_YIELD standby_note_stale_table(struct apply_worker *w, struct sql_context *c,
+                                          struct arena *a) MUST_CHECK;
+/* Replace the table's rows. `source` is a replication connection. *rows grows as they arrive. */
+status MAY_YIELD standby_copy_table(struct apply_worker *w, struct source *source,
+                                    struct sql_context *c, struct arena *a, uint32_t oid,
+                                    uint64_t *rows) MUST_CHECK;
+
 /* ---- other files ---- */
 
 /* table_copy.c: copy the tables that are not ready. */
 status MAY_YIELD tables_copy(struct apply_worker *w) MUST_CHECK;
+/* follow.c: connect only for the primary's catalog. */
+status MAY_YIELD stream_fetch_catalog(struct apply_worker *w) MUST_CHECK;
 /* follow.c: open w->stream, and apply it. It succeeds only when it has reached the stop LSN. */
 status MAY_YIELD stream_follow(struct apply_worker *w) MUST_CHECK;
 /* follow.c: tell the source the applied position. Only the stored one counts as flushed. */

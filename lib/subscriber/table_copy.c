@@ -1,5 +1,6 @@
 /* The first copy. A temporary slot exports a snapshot, from which a few connections copy one table
- * after another. Each table is one local transaction, which stores the snapshot's LSN. */
+ * after another. Each table is one local transaction, which stores the snapshot's LSN. A standby
+ * needs no such slot: it reads each table as of its own position. */
 #include <stdio.h>
 
 #include "env/fiber_stop.h"
@@ -250,7 +251,9 @@ static status copy_table(struct sql_context *c, struct arena *a, void *copier)
     ASSERT(x->state.is_ready);
     ASSERT(w->stream == NULL); /* the stream starts after all copies */
     TRY_RETURN(catalog_table_by_oid(c->catalog, x->state.oid, &t));
-    st = t != NULL ? load(x, c, a, t) : STATUS_OK;
+    st = t == NULL            ? STATUS_OK
+         : w->standby != NULL ? standby_copy_table(w, x->source, c, a, t->oid, &x->rows)
+                              : load(x, c, a, t);
     if (!st_ok(st))
         return status_wrap(st, "could not copy table \"%s\"", t->name);
     if (t == NULL) /* if it is undropped, it needs REFRESH PUBLICATION */
@@ -276,6 +279,8 @@ static status connect_copier(struct copier *x)
     struct apply_worker        *w = x->plan->w;
     SCOPED(arena) struct arena *a = arena_new(env_heap(w->env), NULL);
 
+    if (w->standby != NULL)
+        return source_open(w->env, &w->source_options, true, &x->source);
     ASSERT(x->plan->snapshot != NULL);
     TRY_RETURN(source_open(w->env, &w->source_options, false, &x->source));
     return source_begin_transaction(x->source, a, x->plan->snapshot);
@@ -321,7 +326,8 @@ static void copier_main(struct env *env, void *copy_plan)
     env_signal(env, &plan->ended);
 }
 
-static status export_snapshot(struct copy_plan *plan, struct source *s)
+/* Close *s even after an error. */
+static status export_snapshot(struct copy_plan *plan, struct source **s)
 {
     struct apply_worker *w = plan->w;
     struct source_rows   rows = {.width = 3};
@@ -329,7 +335,8 @@ static status export_snapshot(struct copy_plan *plan, struct source *s)
     unsigned             high, low;
 
     env_random(w->env, &suffix, sizeof suffix);
-    TRY_RETURN(source_query(s, w->arena,
+    TRY_RETURN(source_open(w->env, &w->source_options, true, s));
+    TRY_RETURN(source_query(*s, w->arena,
                             arena_printf(w->arena,
                                          "CREATE_REPLICATION_SLOT linera_copy_%016llx TEMPORARY "
                                          "LOGICAL pgoutput EXPORT_SNAPSHOT",
@@ -339,23 +346,21 @@ static status export_snapshot(struct copy_plan *plan, struct source *s)
         return source_unexpected('D');
     plan->lsn = (uint64_t)high << 32 | low;
     plan->snapshot = rows.cells[2];
-    return STATUS_OK;
+    return pairing_begin(w, (*s)->version, plan->snapshot);
 }
 
 status tables_copy(struct apply_worker *w)
 {
     struct copy_plan plan = {.w = w};
     struct fiber    *fibers[COPIERS] = {0};
-    struct source   *exporter;
-    status           st;
+    struct source   *exporter = NULL;
+    status           st = STATUS_OK;
 
     if (next_to_copy(w, &(size_t){0}) == NULL)
         return STATUS_OK;
-    TRY_RETURN(source_open(w->env, &w->source_options, true, &exporter));
     env_cond_init(&plan.ended);
-    st = export_snapshot(&plan, exporter);
-    if (st_ok(st))
-        st = pairing_begin(w, exporter->version, plan.snapshot);
+    if (w->standby == NULL)
+        st = export_snapshot(&plan, &exporter);
     for (size_t i = 0; i < COPIERS && st_ok(st); i++) {
         st = env_spawn(w->env, "subscription copy", copier_main, &plan, &fibers[i]);
         plan.running += st_ok(st);

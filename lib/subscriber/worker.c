@@ -198,6 +198,7 @@ static status load(struct sql_context *c, struct arena *a, void *worker)
     for (size_t i = 0; i < count; i++)
         umap_put(&w->tables, tables[i]->oid, tables[i]);
     w->source_options = source_options_of(w->subscriber, c, w->arena, n, w->record);
+    w->owner_oid = n->owner_oid;
     p->generation++;
     p->is_streaming = false;
     if (p->checked_us == 0)
@@ -251,7 +252,10 @@ static void work_main(struct env *env, void *worker)
 
     fiber_set_priority(fiber_self(env), ENV_PRIORITY_SQL);
     w->is_copying = true;
-    w->result = tables_copy(w);
+    if (w->record->follows_schema && standby_needs_copy(w))
+        w->result = stream_fetch_catalog(w);
+    if (st_ok(w->result))
+        w->result = tables_copy(w);
     w->is_copying = !st_ok(w->result);
     if (st_ok(w->result))
         w->result = stream_follow(w);
@@ -349,6 +353,8 @@ static status record_end(struct sql_context *c, struct arena *a, void *worker)
                  kv_u64("job", job->id), kv_str("sqlstate", status_sqlstate(w->result)),
                  kv_str("see", "linera_catalog.subscriptions"));
     w->rows_copying = 0;
+    if (w->standby != NULL)
+        TRY_RETURN(standby_note_stale_table(w, c, a));
     return write_job(w, c, a, job, &p);
 }
 
@@ -402,6 +408,7 @@ static status run_attempts(struct sql_server *server, void *job_run)
         st = attempt(&w, run);
         st_clear(w.result);
         differences_set_count(&w, 0);
+        standby_free(w.standby);
         buf_deinit(&w.differences);
         env_cond_deinit(&w.ended);
         umap_deinit(&w.new_pairings);

@@ -10,6 +10,7 @@
 #include "sql/catalog/history/purge.h"
 #include "sql/catalog/partition_change.h"
 #include "sql/catalog/replication/inline_log.h"
+#include "sql/catalog/replication/standby.h"
 #include "sql/catalog/replication/statement_log.h"
 #include "sql/catalog/statistics.h"
 #include "sql/catalog/placement/placement.h"
@@ -194,6 +195,7 @@ static status before_commit(void *arg)
      * affected. */
     TRY_RETURN(txn_mark_unshared(v->txn, catalog_key_head()));
     TRY_RETURN(catalog_confirm_copy(v, head_advance(v)));
+    TRY_RETURN(standby_check_commit(v));
     TRY_RETURN(catalog_validate_changes(v));
     TRY_RETURN(windows_follow_changes(v));
     TRY_RETURN(placement_follow_changes(v));
@@ -273,8 +275,12 @@ static status put_version(struct catalog_view *v, enum object_kind kind, uint32_
     catalog_key_descriptor(&key, kind, oid);
     object_encode(kind, oid, version, desc, &value);
     TRY_RETURN(object_decode(v->catalog->heap, buf_slice(&value), &o));
-    status st = temp_mark_entry(v, o, buf_slice(&key));
+    status st = standby_check_change(v, o);
 
+    if (st_ok(st)) /* it may be leaving for the local schema */
+        st = standby_check_change(v, view_peek(v, kind, oid));
+    if (st_ok(st))
+        st = temp_mark_entry(v, o, buf_slice(&key));
     if (st_ok(st)) /* the lock of a put would block writers: see lock_relation() */
         st = v->lets_writers_in ? txn_write_covered(v->txn, buf_slice(&key), buf_slice(&value))
                                 : txn_put(v->txn, buf_slice(&key), buf_slice(&value));
@@ -302,12 +308,17 @@ status catalog_adopt(struct catalog_view *v, struct descriptor d, enum adoption 
     v->has_adopted |= d.kind == OBJECT_TABLE;
     if (d.kind == OBJECT_DATABASE) {
         database = database_with_tenant(v, d.database);
-        database.has_slots = false;
+        database.has_slots = database.is_standby = false;
         d.database = &database;
     }
     if (d.kind == OBJECT_TABLE && d.table->region_column != 0) {
         a = arena_new(v->catalog->heap, NULL);
         TRY_RETURN(placement_add_regions(v, a, &d.table));
+    }
+    if (how == ADOPT_OVER) {
+        if (d.kind == OBJECT_TABLE)
+            TRY_RETURN(view_follow_locality(v, d.table));
+        return view_put(v, d.kind, d.oid, d.any);
     }
     if (how == ADOPT_AGAIN)
         TRY_RETURN(catalog_new_oid(v, &unique));
@@ -385,6 +396,7 @@ status catalog_remove(struct catalog_view *v, enum object_kind kind, uint32_t oi
 
     buf_init(&key, v->catalog->heap);
     catalog_key_descriptor(&key, kind, oid);
+    TRY_RETURN(standby_check_change(v, view_peek(v, kind, oid)));
     TRY_RETURN(temp_mark_entry(v, view_peek(v, kind, oid), buf_slice(&key)));
     TRY_RETURN(txn_delete(v->txn, buf_slice(&key)));
     return note_change(v, kind, oid, NULL);

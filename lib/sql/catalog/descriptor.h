@@ -608,6 +608,7 @@ struct database_desc {
     const char                  *zone;       /* as that of an index */
     uint32_t                     tenant_oid; /* read it through tenant.h */
     bool                         has_slots;  /* only replication/inline_log.h changes it */
+    bool                         is_standby; /* replication/standby.h */
     const struct unknown_fields *unknown;
 };
 
@@ -636,6 +637,10 @@ struct role_desc {
     struct acl_entries           entries;      /* only the bootstrap role has any */
     uint32_t                     tenant_oid;   /* read it through tenant.h */
     uint32_t                     original_oid; /* of a tenant's owner before any restore; or 0 */
+    /* For standbys (ddl/standby/roles.c). The first identifies the role in all clusters; 0: this is
+     * the original. The others are the position and the cluster of the last change that it has
+     * followed. */
+    uint64_t                     lineage, followed_lsn, followed_cluster;
     const struct unknown_fields *unknown;
 };
 

@@ -115,13 +115,12 @@ struct table_desc *copier_finished_table(struct arena *a, const struct table_des
     return copy;
 }
 
-/* A foreign key references the copy only if its own table is copied too. */
-static void keep_copied_inbound(struct copier *k, struct table_desc *t)
+void copier_keep_inbound(struct references *r, struct table_desc *t)
 {
     size_t kept = 0;
 
     for (size_t i = 0; i < t->inbound_count; i++) {
-        struct descriptor             from = find(&k->r, t->inbound[i].table_oid);
+        struct descriptor             from = r->find(r, t->inbound[i].table_oid);
         const struct constraint_desc *key =
             from.any != NULL ? table_constraint_by_oid(from.table, t->inbound[i].constraint_oid)
                              : NULL;
@@ -142,7 +141,7 @@ static status finish_tables(struct copier *k)
             continue;
         struct table_desc *t = copier_finished_table(k->a, d->table);
 
-        keep_copied_inbound(k, t);
+        copier_keep_inbound(&k->r, t);
         d->table = t;
         TRY_RETURN(sql_maybe_yield(k->c));
     }

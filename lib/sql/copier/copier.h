@@ -33,16 +33,27 @@ struct copier_source copier_source_of(struct copier_snapshot *s);
  * the markers of TRUNCATE and UNDROP. */
 struct table_desc *copier_finished_table(struct arena *a, const struct table_desc *t);
 
+/* Remove from such a copy the foreign keys that are unfinished, or whose tables `r` does not find. */
+void copier_keep_inbound(struct references *r, struct table_desc *t);
+
 /* Whether a copy changes the values of the type, or any values in the rows or keys of the table. */
 struct type;
-bool   type_holds_ids(const struct type *t);
-bool   table_holds_ids(const struct table_desc *t);
+bool               type_holds_ids(const struct type *t);
+bool               table_holds_ids(const struct table_desc *t);
+/* The same for the table's primary key. */
+bool               key_holds_ids(const struct table_desc *t);
+/* A type that decodes the values of `t` while they still have the old ids. It is `t`, or is built
+ * in `storage`. */
+const struct type *type_before_walk(const struct type *t, struct type *storage);
+/* Replace the ids in *v, in `a`. `t` is its type in the copy; the old types need not exist. */
+status MAY_YIELD   value_walk(struct sql_context *c, struct references *r, struct arena *a,
+                              const struct type *t, datum *v) MUST_CHECK;
 /* Whether it is regproc, regprocedure, regoper, regoperator, aclitem, or an array of one. Unlike
  * other types that contain ids, these can be partition keys, whose values must stay within their
  * bounds. */
-bool   type_names_code_or_grants(uint32_t type);
+bool               type_names_code_or_grants(uint32_t type);
 /* Whether the column is generated from tableoid, or from a constant such as 't'::regclass. */
-bool   column_generates_ids(const struct column_desc *c);
+bool               column_generates_ids(const struct column_desc *c);
 /* FEATURE_NOT_SUPPORTED: the copy `t` would keep old ids although they matter: in such a partition
  * key, on one side of a foreign key, or in a check. */
 status copier_check_old_ids(struct sql_context *c, const struct table_desc *t) MUST_CHECK;

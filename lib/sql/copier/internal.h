@@ -30,12 +30,6 @@ char *constant_walk(struct references *r, struct arena *a, uint32_t type, const 
 /* ---- values.c ---- */
 
 /* Whether the values of a built-in type are OIDs that a copy changes, and of which kind. */
-bool               type_is_reference(uint32_t type, enum reference_kind *kind);
-/* A type that decodes the values of `t` while they still have the old ids. It is `t`, or is built
- * in `storage`. */
-const struct type *type_before_walk(const struct type *t, struct type *storage);
-/* Replace the ids in *v, in `a`. `t` is its type in the copy; the old types need not exist. */
-status MAY_YIELD   value_walk(struct sql_context *c, struct references *r, struct arena *a,
-                              const struct type *t, datum *v) MUST_CHECK;
+bool type_is_reference(uint32_t type, enum reference_kind *kind);
 
 #endif

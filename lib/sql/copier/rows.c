@@ -190,6 +190,15 @@ bool table_holds_ids(const struct table_desc *t)
     return holds;
 }
 
+bool key_holds_ids(const struct table_desc *t)
+{
+    bool holds = false;
+
+    for (size_t i = 0; i < t->indexes[0].part_count; i++)
+        holds |= type_holds_ids(type_by_oid(t->indexes[0].parts[i].type));
+    return holds;
+}
+
 static bool may_change_in_copy(const struct table_desc *t, int16_t number)
 {
     const struct column_desc *c = &t->columns[number - 1];

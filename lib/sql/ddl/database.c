@@ -1,5 +1,6 @@
 /* Databases and schemas. */
 #include "sql/bind/fixed_context.h"
+#include "cluster/version.h"
 #include "sql/catalog/named/types.h"
 #include "sql/catalog/replication/slot.h"
 #include "sql/ddl/privileges/privileges.h"
@@ -167,6 +168,14 @@ static status apply_is_template(const struct ddl *d, const PgQuery__DefElem *e,
     return e->arg != NULL ? defelem_bool(d, e, &out->is_template) : STATUS_OK;
 }
 
+static status apply_standby(const struct ddl *d, const PgQuery__DefElem *e,
+                            struct database_desc *out)
+{
+    TRY_RETURN(role_need_superuser(d, "make a database a standby"));
+    TRY_RETURN(gate_require(catalog_view_txns(d->v), GATE_STANDBYS));
+    return defelem_bool(d, e, &out->is_standby);
+}
+
 static status apply_inert(const struct ddl *d, const PgQuery__DefElem *e)
 {
     const char *text = defelem_text(d, e);
@@ -285,6 +294,8 @@ static status apply_option(const struct ddl *d, const PgQuery__DefElem *e,
         return apply_is_template(d, e, out);
     if (ddl_equal(e->defname, "dialect")) /* a new database: choose_dialect() */
         return is_new ? STATUS_OK : apply_dialect(d, text, out->oid, out);
+    if (!is_new && ddl_equal(e->defname, "standby"))
+        return apply_standby(d, e, out);
     if (!is_new && !ddl_equal(e->defname, "tablespace"))
         return status_new(ST_SYNTAX_ERROR, "option \"%s\" not recognized", e->defname);
     if (ddl_equal(e->defname, "owner")) {

@@ -1,5 +1,6 @@
 /* Dispatches a statement to its handler in statement/statements.def. */
 #include "sql/catalog/history/journal.h"
+#include "sql/catalog/replication/standby.h"
 #include "sql/ddl/drop_absent.h"
 #include "sql/ddl/named/extension.h"
 #include "sql/ddl/index.h"
@@ -90,6 +91,14 @@ static const char *command_of(const struct ddl_result *r)
     return r->has_rows ? "CREATE ... AS SELECT" : r->tag;
 }
 
+/* It changes neither a definition nor a row, so a standby allows it. */
+static bool is_upkeep(const PgQuery__Node *node)
+{
+    return node->node_case == PG_QUERY__NODE__NODE_REINDEX_STMT ||
+           (node->node_case == PG_QUERY__NODE__NODE_ALTER_TABLE_STMT &&
+            own_syntax_is(node, OWN_PURGE) && node->alter_table_stmt->n_cmds == 0);
+}
+
 status ddl_execute(struct sql_context *c, struct arena *a, const PgQuery__Node *node,
                    const char *text, const struct ddl_hooks *hooks, struct ddl_result *out)
 {
@@ -104,21 +113,26 @@ status ddl_execute(struct sql_context *c, struct arena *a, const PgQuery__Node *
 
     memset(out, 0, sizeof *out);
     TRY_RETURN(catalog_view_validate(d.v)); /* privilege checks do not validate */
-    TRY_RETURN(ddl_renew_old_texts(c, a));
+    bool heeds_standby = standby_heed(d.v, false);
+
+    st = ddl_renew_old_texts(c, a);
     size_t mark = catalog_change_mark(d.v);
 
-    st = online_try(&d, node, run);
-    if (st == STATUS_NO_DATA)
+    (void)standby_heed(d.v, heeds_standby && !is_upkeep(node));
+    if (st_ok(st) && (st = online_try(&d, node, run)) == STATUS_NO_DATA)
         st = run(&d, node);
+    (void)standby_heed(d.v, false);
     if (st_ok(st))
         st = empty_contexts_follow(&d, node, mark);
+    (void)standby_heed(d.v, heeds_standby);
     if (st_ok(st))
         st = row_types_follow(&d, mark);
     if (st_ok(st))
         st = ddl_purge(&d, node, mark);
     if (st_ok(st))
         st = journal_note(c, mark, command_of(out), own_syntax_is(node, OWN_PURGE));
-    if (status_code(st) == ST_READ_ONLY_TRANSACTION && out->tag != NULL) {
+    if (status_code(st) == ST_READ_ONLY_TRANSACTION && txn_is_read_only(c->txn) &&
+        out->tag != NULL) {
         st_clear(st);
         st = status_new(ST_READ_ONLY_TRANSACTION, "cannot execute %s in a read-only transaction",
                         out->tag);

@@ -3,6 +3,7 @@
  * is compared with the old one instead, so that readers are not blocked and only changed rows are
  * written. */
 #include "sql/bind/fixed_context.h"
+#include "sql/catalog/replication/standby.h"
 #include "sql/ddl/shards.h"
 #include "sql/ddl/view.h"
 
@@ -401,6 +402,7 @@ status ddl_refresh(const struct ddl *d, const PgQuery__RefreshMatViewStmt *s)
         d, s->relation, WANT_ANY, s->concurrent ? TABLE_LOCK_EXTEND : TABLE_LOCK_CHANGE, &before));
     if (!relation_is_materialized(before))
         return ddl_unsupported("\"%s\" is not a materialized view", before->name);
+    TRY_RETURN(standby_check_write(d->v, before));
     if (s->concurrent)
         TRY_RETURN(find_key(d, before, s->skip_data, &r.key_position));
     TRY_RETURN(ddl_refuse_in_use(d, before, d->result->tag));

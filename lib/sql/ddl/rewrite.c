@@ -710,6 +710,7 @@ static status write_row(void *arg, const struct table_row *row, struct arena *a)
     struct writer *w = arg;
 
     TRY_RETURN(convert_row(w, row, a, &w->row));
+    w->row.key = row->key;
     return as_index_build(table_insert(w->table, &w->row));
 }
 
@@ -733,6 +734,9 @@ status rewrite_table(const struct ddl *d, const struct table_desc *before,
     ASSERT(before->storage_id != after->storage_id);
     TRY_RETURN(storage_is_new(d, after));
     TRY_RETURN(writer_open(d, before, after, computed, &w));
+    /* After its own PURGE, a standby must still find the primary's rows by their ids. */
+    if (computed == NULL && before->has_row_id && before->region_column == after->region_column)
+        table_keep_row_ids(w.table);
     st = read_chunk(d, before, before, &w.chunk, true, write_row, &w);
     if (d->c->sequences != NULL)
         sequence_drop_unused(d->c->sequences, d->c->executions);

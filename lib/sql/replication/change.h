@@ -33,7 +33,7 @@ enum change_kind {
     CHANGE_DELETE = 'D',
     CHANGE_TRUNCATE = 'T',
     CHANGE_COMMIT = 'C',
-    CHANGE_MESSAGE = 'M', /* only from the decoder */
+    CHANGE_MESSAGE = 'M',
 };
 
 #define CHANGE_KINDS "BIUDTC"

@@ -3,8 +3,10 @@
 #include "range/pb.h"
 #include "sql/catalog/primary_key.h"
 #include "sql/catalog/replication/inline_log.h"
+#include "sql/copier/copier.h"
 #include "sql/replication/collector.h"
 #include "sql/table/large_values.h"
+#include "sql/table/table_build.h"
 #include "txn/historical.h"
 #include "txn/versions.h"
 
@@ -221,6 +223,77 @@ status collector_add(struct collector *x, struct arena *a, hlc_ts ts, struct sou
     return reorder_add(x->out, &c);
 }
 
+/* ---- stored rows, for a standby ---- */
+
+status collector_make_whole(struct collector *x, hlc_ts ts, slice *key, slice *value)
+{
+    struct source_row r;
+
+    arena_reset(x->scratch);
+    TRY_RETURN(source_row_decode(x->table, x->scratch, *key, *value, ts, &r));
+    *key = slice_from(*key, x->table->layout->indexes[0].prefix.size);
+    if (r.row.large == NULL)
+        return STATUS_OK;
+    buf_reset(&x->before);
+    row_encode_value(x->table->layout, &r.row, &x->before);
+    TRY_RETURN(mem_account_check(x->before.account));
+    return arena_try_copy(x->scratch, buf_slice(&x->before), value);
+}
+
+static slice put_stored(slice key, slice value, struct buf *out)
+{
+    const slice parts[] = {key, value};
+
+    buf_reset(out);
+    for (size_t i = 0; i < ARRAY_LEN(parts); i++) {
+        buf_put_u8(out, TUPLE_BINARY);
+        buf_put_u32be(out, (uint32_t)parts[i].size);
+        buf_append_slice(out, parts[i]);
+    }
+    return buf_slice(out);
+}
+
+static status find_changed_keys(struct collector *x, hlc_ts ts, slice key, slice older, slice newer)
+{
+    struct source_row before, after;
+
+    arena_reset(x->scratch);
+    TRY_RETURN(decode_old(x->table, x->scratch, key, older, ts, &before));
+    TRY_RETURN(source_row_decode(x->table, x->scratch, key, newer, ts, &after));
+    put_changed_keys(x->table, &before, &after, &x->keys);
+    return STATUS_OK;
+}
+
+/* The standby must decode an old row only if it has other bytes for its key. */
+status collector_add_stored(struct collector *x, hlc_ts ts, slice key, const slice *older,
+                            const slice *newer)
+{
+    struct source_table *t = x->table;
+    struct row_change    c = {older == NULL   ? CHANGE_INSERT
+                              : newer == NULL ? CHANGE_DELETE
+                                              : CHANGE_UPDATE,
+                           ts, &t->relation, .omits_before = true};
+
+    if (older == NULL && newer == NULL)
+        return STATUS_OK;
+    TRY_RETURN(source_table_prepare(t));
+    buf_reset(&x->keys);
+    if (c.kind == CHANGE_UPDATE && t->key_count > 0)
+        TRY_RETURN(find_changed_keys(x, ts, key, *older, *newer));
+    c.keys = buf_slice(&x->keys);
+    if (newer != NULL) {
+        slice row_key = key, value = *newer;
+
+        TRY_RETURN(collector_make_whole(x, ts, &row_key, &value));
+        c.after = put_stored(row_key, value, &x->after);
+    }
+    if (c.kind == CHANGE_DELETE || c.keys.size > 0)
+        c.before = put_stored(slice_from(key, t->layout->indexes[0].prefix.size),
+                              key_holds_ids(t->desc) ? *older : SLICE_EMPTY, &x->before);
+    TRY_RETURN(mem_account_check(x->after.account));
+    return reorder_add(x->out, &c);
+}
+
 /* ---- logs ---- */
 
 static status note_keys(struct logged_keys *keys, uint32_t oid, hlc_ts ts, uint64_t position,
@@ -336,6 +409,8 @@ static status add_entry(struct collector *x, hlc_ts ts, uint64_t position, slice
 {
     struct source_row before = {0}, after = {0};
 
+    if (x->table->epoch->options->is_standby)
+        return collector_add_stored(x, ts, key, older, newer);
     x->is_in_order = position != 0;
     reorder_set_part(x->out, x->is_in_order ? PART_LOG : PART_VERSIONS, position);
     arena_reset(x->scratch);

@@ -45,7 +45,13 @@ void collector_scoped_end(struct collector *x);
 /* As in PostgreSQL, an update that enters or leaves the row filter becomes an insert or a delete. */
 status MAY_YIELD collector_add(struct collector *x, struct arena *a, hlc_ts ts,
                                struct source_row *before, struct source_row *after) MUST_CHECK;
-/* The same for a Row of a log; an inline_log_fn. It selects PART_LOG. */
+/* For a standby (standby.h): the change of a key. `older` or `newer` is NULL if it has no value. */
+status MAY_YIELD collector_add_stored(struct collector *x, hlc_ts ts, slice key, const slice *older,
+                                      const slice *newer) MUST_CHECK;
+/* Turn an entry that was current at `ts` into what a standby gets. It lives until the next call. */
+status MAY_YIELD collector_make_whole(struct collector *x, hlc_ts ts, slice *key, slice *value)
+    MUST_CHECK;
+/* As collector_add(), for a Row of a log; an inline_log_fn. It selects PART_LOG. */
 status MAY_YIELD collector_add_record(void *collector, hlc_ts ts, uint64_t position,
                                       const statement_log_record *record) MUST_CHECK;
 

@@ -12,6 +12,7 @@
 #include "sql/knobs.h"
 #include "sql/replication/collect.h"
 #include "sql/replication/replay.h"
+#include "sql/replication/standby.h"
 #include "sql/replication/version4.h"
 #include "txn/versions.h"
 
@@ -31,14 +32,15 @@ struct decoder {
     struct kv_span                catalog[2]; /* descriptors, and headers of statement logs */
     struct kv_span                messages;
     hlc_ts                        position;
-    uint64_t                      span_us; /* the longest next interval; 0: no limit */
-    struct epoch                 *epoch;   /* at the position; NULL: not open */
-    uint64_t                      epoch_until_us;
-    struct kv_feed               *feed;
-    struct umap                   followed; /* the storage ids in the feed */
-    bool                          is_feed_outdated;
-    uint64_t                      feed_until_us;
-    struct reorder               *changes; /* of the last interval; NULL: none */
+    hlc_ts          sequences_ts; /* for a standby: when their positions were last read; or 0 */
+    uint64_t        span_us;      /* the longest next interval; 0: no limit */
+    struct epoch   *epoch;        /* at the position; NULL: not open */
+    uint64_t        epoch_until_us;
+    struct kv_feed *feed;
+    struct umap     followed; /* the storage ids in the feed */
+    bool            is_feed_outdated;
+    uint64_t        feed_until_us;
+    struct reorder *changes; /* of the last interval; NULL: none */
 };
 
 STORE_THREAD_CALL(struct kv_feed *, kv_feed_open, (struct kv *, kv),
@@ -55,11 +57,6 @@ static void poll_feed(struct kv_feed *f, hlc_ts from, hlc_ts to)
 
 STORE_THREAD_CALL_VOID(poll_feed, (struct kv_feed *, f), (hlc_ts, from), (hlc_ts, to));
 
-static void drop_notice(UNUSED struct sql_context *c, UNUSED const char *severity, status st)
-{
-    st_clear(st);
-}
-
 struct decoder *decoder_new(const struct background *node, const struct sql_context *c,
                             const struct decoder_options *options, hlc_ts from)
 {
@@ -69,10 +66,6 @@ struct decoder *decoder_new(const struct background *node, const struct sql_cont
 
     ASSERT(from == microsecond_end(from));
     *d = (struct decoder){node, options, *c, a, .position = from};
-    /* The right to replicate covers all tables. No user-defined function may run with it. */
-    d->c.user_oid = OID_ROLE_BOOTSTRAP;
-    d->c.routines = NULL;
-    d->c.notice = drop_notice;
     d->c.txn = NULL;
     d->c.catalog = NULL;
     d->c.settings.work_mem = MAX(c->settings.work_mem, (size_t)SORT_MEMORY);
@@ -161,7 +154,7 @@ static status begin_epoch(struct decoder *d, hlc_ts ts)
 static void open_feed(struct decoder *d, struct arena *a)
 {
     size_t          count = d->epoch->table_count;
-    struct kv_span *spans = ARENA_ARRAY(a, struct kv_span, count + ARRAY_LEN(d->catalog) + 1);
+    struct kv_span *spans = ARENA_ARRAY(a, struct kv_span, count + ARRAY_LEN(d->catalog) + 2);
 
     umap_reset(&d->followed);
     for (size_t i = 0; i < count; i++) {
@@ -173,6 +166,8 @@ static void open_feed(struct decoder *d, struct arena *a)
         spans[count++] = d->catalog[i];
     if (d->options->has_messages)
         spans[count++] = d->messages;
+    if (d->options->is_standby)
+        spans[count++] = standby_positions_span(a);
     sort_stable(arena_heap(a), spans, count, sizeof *spans, kv_span_compare, NULL);
     VIA_STORE_THREAD(kv_feed_close)(d->feed);
     d->feed =
@@ -312,13 +307,34 @@ static status collect_tables(struct decoder *d, struct epoch *e, const struct lo
     return STATUS_OK;
 }
 
+/* A standby gets the net changes, so it needs no logs. `is_first`: of the commit that begins the
+ * epoch, whose new storage is sent whole. */
+static status collect_for_standby(struct decoder *d, struct txn *reader, hlc_ts to, bool is_first)
+{
+    struct epoch *e = d->epoch;
+
+    if (is_first)
+        TRY_RETURN(standby_collect_commit(d->changes, e, reader, d->catalog[0]));
+    for (struct source_table *t = e->tables; t < e->tables + e->table_count; t++)
+        if (!is_first || standby_keeps_storage(e, t->desc))
+            TRY_RETURN(collect_table(d, t, reader, to, NULL));
+    return STATUS_OK;
+}
+
+static bool is_quiet(const struct decoder *d)
+{
+    return !d->is_feed_outdated && !has_changed(d, (struct kv_span){0});
+}
+
 /* For commits that have not changed the schema. */
 static status collect_epoch(struct decoder *d, struct txn *reader, hlc_ts to)
 {
     SCOPED(arena) struct arena *a = NULL;
 
-    if (!d->is_feed_outdated && !has_changed(d, (struct kv_span){0}))
+    if (is_quiet(d))
         return STATUS_OK;
+    if (d->options->is_standby)
+        return collect_for_standby(d, reader, to, false);
     a = arena_new(arena_heap(d->arena), d->c.account);
     return collect_tables(d, d->epoch, NULL, logged_keys_new(&d->c, a), reader, to);
 }
@@ -365,6 +381,8 @@ static status collect_commit(struct decoder *d, struct txn *reader, hlc_ts ts)
 
     TRY_RETURN(statement_log_read_header(reader, a, &header));
     TRY_RETURN(begin_epoch(d, ts));
+    if (d->options->is_standby)
+        return collect_for_standby(d, reader, ts, true);
     if (header == NULL)
         return collect_version4(d, reader, ts);
     return collect_logged(d, log_replay_new(a, d->changes, d->epoch, header), reader, ts);
@@ -384,7 +402,7 @@ static status collect_between(struct decoder *d, hlc_ts from, hlc_ts to,
     return st;
 }
 
-static status fetch(struct decoder *d, hlc_ts to)
+static status fetch(struct decoder *d, hlc_ts to, hlc_ts *sequences_ts)
 {
     SCOPED(arena) struct arena *a = arena_new(arena_heap(d->arena), d->c.account);
     struct commits              commits = {.d = d, .a = a};
@@ -400,6 +418,9 @@ static status fetch(struct decoder *d, hlc_ts to)
     if (KNOB_EXCEEDED(commits.count, DECODE_EPOCHS_MAX))
         to = microsecond_end(commits.items[KNOB(DECODE_EPOCHS_MAX) - 1]);
     d->changes = reorder_new(&d->c, to);
+    *sequences_ts = d->sequences_ts;
+    if (d->options->is_standby && (d->sequences_ts == 0 || !is_quiet(d)))
+        TRY_RETURN(standby_collect_positions(d->changes, d->epoch, from + 1, sequences_ts));
     if (d->options->has_messages && has_changed(d, d->messages)) /* first: they may lower the end */
         TRY_RETURN(collect_between(d, from, to, collect_all_messages));
     for (size_t i = 0; i < commits.count; from = commits.items[i++]) {
@@ -415,7 +436,7 @@ static status fetch(struct decoder *d, hlc_ts to)
         /* The consumer gets all earlier transactions first, so that it can skip just this one. */
         st_clear(st);
         forget_changes(d, false);
-        return fetch(d, before);
+        return fetch(d, before, sequences_ts);
     }
     return collect_between(d, from, to, collect_epoch);
 }
@@ -424,14 +445,15 @@ static status fetch(struct decoder *d, hlc_ts to)
  * backlog. */
 status decoder_fetch(struct decoder *d, hlc_ts to)
 {
-    hlc_ts limit = d->span_us != 0 ? MIN(to, d->position + hlc_make(d->span_us, 0)) : to, end;
+    hlc_ts limit = d->span_us != 0 ? MIN(to, d->position + hlc_make(d->span_us, 0)) : to, end,
+           sequences_ts;
     status st;
 
     ASSERT(to == microsecond_end(to));
     forget_changes(d, !KNOB_HIT(DECODE_EPOCH_US, env_mono_us(d->c.env) >= d->epoch_until_us));
     if (to <= d->position)
         return STATUS_OK;
-    st = fetch(d, limit);
+    st = fetch(d, limit, &sequences_ts);
     if (!st_ok(st)) {
         forget_changes(d, false);
         return st;
@@ -440,6 +462,7 @@ status decoder_fetch(struct decoder *d, hlc_ts to)
     ASSERT(end > d->position && end >= d->epoch->ts);
     d->span_us = end < to ? MAX(2 * hlc_wall_us(end - d->position), (uint64_t)SPAN_MIN_US) : 0;
     d->position = end;
+    d->sequences_ts = sequences_ts;
     return STATUS_OK;
 }
 

@@ -21,6 +21,7 @@ struct decoder_options {
     bool         is_binary;
     bool         has_old_rows; /* `before` has all columns, whatever the replica identity */
     bool         has_messages;
+    bool         is_standby;         /* standby.h; the other options are then unset */
     bool         loses_transactions; /* a planted bug */
 };
 

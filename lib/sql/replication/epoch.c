@@ -2,8 +2,10 @@
 
 #include "env/env.h"
 #include "sql/bind/bind.h"
+#include "sql/catalog/internal.h"
 #include "sql/catalog/named/types.h"
 #include "sql/catalog/replication/inline_log.h"
+#include "sql/catalog/replication/standby.h"
 #include "sql/statement/storage_diff.h"
 #include "sql/write/row_log.h"
 #include "sql/write/write.h"
@@ -51,6 +53,28 @@ static status resolve(struct epoch *e, struct publications publications, const s
                                 out);
 }
 
+static bool is_followed(const struct epoch *e, const struct table_desc *t)
+{
+    return t->oid >= OID_FIRST_USER &&
+           standby_follows(e->c.catalog, (struct descriptor){OBJECT_TABLE, t->oid, {t}});
+}
+
+bool epoch_lists(const struct epoch *e, const struct table_desc *t)
+{
+    if (table_is_partitioned(t) && e->options->publication_count == 0)
+        return false;
+    return e->options->is_standby ? t->kind == RELATION_TABLE && is_followed(e, t)
+                                  : table_is_publishable(t);
+}
+
+static void list_sequence(struct epoch *e, const struct table_desc *t)
+{
+    SCOPED(buf) struct buf key = {.heap = arena_heap(e->arena)};
+
+    catalog_key_sequence(&key, t->storage_id);
+    hmap_put(&e->sequences, arena_copy(e->arena, buf_slice(&key)), (void *)(uintptr_t)t);
+}
+
 static status list_tables(struct epoch *e)
 {
     struct publications       publications;
@@ -63,8 +87,9 @@ static status list_tables(struct epoch *e)
         struct published p;
 
         TRY_RETURN(sql_maybe_yield(&e->c));
-        if (!table_is_publishable(all[i]) ||
-            (table_is_partitioned(all[i]) && publications.count == 0))
+        if (e->options->is_standby && all[i]->kind == RELATION_SEQUENCE && is_followed(e, all[i]))
+            list_sequence(e, all[i]);
+        if (!epoch_lists(e, all[i]))
             continue;
         TRY_RETURN(resolve(e, publications, all[i], &p));
         if (memchr(p.actions, 1, sizeof p.actions) == NULL)
@@ -84,6 +109,11 @@ static status list_tables(struct epoch *e)
     return STATUS_OK;
 }
 
+static void drop_notice(UNUSED struct sql_context *c, UNUSED const char *severity, status st)
+{
+    st_clear(st);
+}
+
 static status open_view(const struct background *node, const struct sql_context *c,
                         const struct decoder_options *options, const uint32_t *oids, hlc_ts ts,
                         struct epoch **out)
@@ -93,10 +123,15 @@ static status open_view(const struct background *node, const struct sql_context 
 
     *e =
         (struct epoch){.options = options, .publication_oids = oids, .ts = ts, .arena = a, .c = *c};
+    /* The right to replicate covers all tables. No user-defined function may run with it. */
+    e->c.user_oid = OID_ROLE_BOOTSTRAP;
+    e->c.routines = NULL;
+    e->c.notice = drop_notice;
     e->c.txn = NULL;
     e->c.catalog = NULL;
     e->eval = (struct eval_context){.c = &e->c, .arena = a, .batch_rows = 1};
     umap_init(&e->by_oid, arena_heap(a));
+    hmap_init(&e->sequences, arena_heap(a));
     TRY_RETURN(epoch_read_at(node->txns, c->account, ts, &e->c.txn));
     return catalog_view_open(node->catalog, e->c.txn, c->database_oid, &e->c.catalog);
 }
@@ -107,6 +142,12 @@ status epoch_open(const struct background *node, const struct sql_context *c,
 {
     TRY_RETURN(open_view(node, c, options, oids, ts, out));
     return list_tables(*out);
+}
+
+status epoch_open_unlisted(const struct background *node, const struct sql_context *c,
+                           const struct decoder_options *options, hlc_ts ts, struct epoch **out)
+{
+    return open_view(node, c, options, NULL, ts, out);
 }
 
 status epoch_open_replay(const struct background *node, struct epoch *before, hlc_ts ts,
@@ -143,6 +184,7 @@ void epoch_free(struct epoch *e)
         struct txn          *txn = e->c.txn;
 
         umap_deinit(&e->by_oid);
+        hmap_deinit(&e->sequences);
         arena_free(e->arena);
         catalog_view_close(view);
         txn_free(txn);
@@ -187,6 +229,17 @@ static void describe_type(const struct epoch *e, struct stream_column *column)
     column->type_name = catalog_type_name(e->c.catalog, e->arena, base);
 }
 
+static void describe_stored(struct source_table *t)
+{
+    struct stream_relation *r = &t->relation;
+
+    r->identity = 'd';
+    r->column_count = 2;
+    r->columns = ARENA_ARRAY(t->epoch->arena, struct stream_column, r->column_count);
+    r->columns[0] = (struct stream_column){"key", OID_BYTEA, .typmod = -1};
+    r->columns[1] = (struct stream_column){"value", OID_BYTEA, .typmod = -1};
+}
+
 /* A partition has the column names of its ancestors, but may have another order. */
 static void describe_relation(struct source_table *t)
 {
@@ -205,6 +258,10 @@ static void describe_relation(struct source_table *t)
                                                    : 'd',
         .columns = ARENA_ARRAY(e->arena, struct stream_column, as->column_count),
         .serial = hash_u64(hash_u64(e->ts) + e->description_count) ^ keyed->oid};
+    if (e->options->is_standby) {
+        describe_stored(t);
+        return;
+    }
     t->positions = ARENA_ARRAY(e->arena, size_t, as->column_count);
     for (size_t i = 0; i < as->column_count; i++) {
         const struct column_desc *c = &as->columns[i];

@@ -47,7 +47,8 @@ struct epoch {
     struct umap                   by_oid;
     struct source_table          *roots; /* partitioned tables that are published as themselves */
     size_t                        root_count;
-    bool                          lacks_publication;
+    struct hmap sequences; /* for a standby: the key of its position -> table_desc * */
+    bool        lacks_publication;
 };
 
 /* `oids` has today's OID of each publication, which finds it if it had another name at `ts`. It is
@@ -55,6 +56,12 @@ struct epoch {
 status MAY_YIELD epoch_open(const struct background *node, const struct sql_context *c,
                             const struct decoder_options *options, const uint32_t *oids, hlc_ts ts,
                             struct epoch **out) MUST_CHECK;
+/* The same without publications, and without listing the tables. */
+status MAY_YIELD epoch_open_unlisted(const struct background *node, const struct sql_context *c,
+                                     const struct decoder_options *options, hlc_ts ts,
+                                     struct epoch **out) MUST_CHECK;
+/* Whether the relation can be in `tables` or `roots`. */
+bool             epoch_lists(const struct epoch *e, const struct table_desc *t);
 /* An epoch for the statement log of the commit at `ts`. Its view begins as that of `before`, which
  * then owns it, and it lists no tables. */
 status MAY_YIELD epoch_open_replay(const struct background *node, struct epoch *before, hlc_ts ts,

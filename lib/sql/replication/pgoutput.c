@@ -27,6 +27,8 @@ static status set_option(struct output *o, const struct plugin_option *option)
         return STATUS_OK;
     if (strcmp(name, "messages") == 0)
         return plugin_option_bool(option, &o->decoding.has_messages);
+    if (strcmp(name, "linera_standby") == 0)
+        return plugin_option_bool(option, &o->decoding.is_standby);
     if (strcmp(name, "streaming") == 0 || strcmp(name, "two_phase") == 0)
         return plugin_option_bool(option, &(bool){false});
     return STATUS_NO_DATA;
@@ -36,7 +38,9 @@ static status start(struct output *o)
 {
     if (!o->has_version)
         return status_new(ST_FEATURE_NOT_SUPPORTED, "proto_version must be between 1 and 4");
-    if (o->decoding.publication_count == 0)
+    if (o->decoding.is_standby)
+        o->decoding = (struct decoder_options){.is_standby = true};
+    else if (o->decoding.publication_count == 0)
         return status_new(ST_INVALID_PARAMETER_VALUE, "publication_names parameter missing");
     return STATUS_OK;
 }

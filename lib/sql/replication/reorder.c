@@ -65,7 +65,8 @@ struct reorder *reorder_new(struct sql_context *c, hlc_ts to)
                           .arena = a,
                           .record_arena = arena_new(arena_heap(a), c->account),
                           .records = sorted_set_open(c, types, COLUMN_COUNT, SUBJECT),
-                          .end = to};
+                          .end = to,
+                          .part = PART_VERSIONS};
     umap_init(&r->taken_keys, arena_heap(a));
     return r;
 }
@@ -110,6 +111,11 @@ void reorder_set_part(struct reorder *r, enum commit_part part, uint64_t positio
     r->truncate_ts = 0;
 }
 
+static bool has_positions(enum commit_part part)
+{
+    return part == PART_SCHEMA || part == PART_LOG;
+}
+
 /* Older tables get their rows first and lose them last, which suits most foreign keys. */
 static uint64_t order_of(const struct reorder *r, const struct row_change *c, enum step step)
 {
@@ -117,7 +123,7 @@ static uint64_t order_of(const struct reorder *r, const struct row_change *c, en
 
     if (step == STEP_LONE_MESSAGE)
         return LONE_MESSAGE_ORDER;
-    if (r->part == PART_LOG)
+    if (has_positions(r->part))
         return part | r->position << STEP_BITS | step;
     return part | (uint64_t)step << STEP_SHIFT |
            (step == STEP_DELETE ? ~c->relation->oid : c->relation->oid);
@@ -125,7 +131,8 @@ static uint64_t order_of(const struct reorder *r, const struct row_change *c, en
 
 static enum step step_of(uint64_t order)
 {
-    bool is_logged = (order >> PART_SHIFT & ((1u << (LOGICAL_SHIFT - PART_SHIFT)) - 1)) == PART_LOG;
+    bool is_logged = has_positions(
+        (enum commit_part)(order >> PART_SHIFT & ((1u << (LOGICAL_SHIFT - PART_SHIFT)) - 1)));
 
     if (order == LONE_MESSAGE_ORDER)
         return STEP_LONE_MESSAGE;
@@ -213,7 +220,7 @@ status reorder_add_truncate(struct reorder *r, hlc_ts ts, const struct stream_re
 status reorder_add_message(struct reorder *r, hlc_ts ts, slice prefix, slice content,
                            bool is_transactional)
 {
-    ASSERT(r->part == PART_LOG);
+    ASSERT(has_positions(r->part));
     return put(r, &(struct row_change){.ts = ts},
                is_transactional ? STEP_MESSAGE : STEP_LONE_MESSAGE, prefix, content);
 }

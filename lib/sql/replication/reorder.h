@@ -29,8 +29,8 @@ void            reorder_free(struct reorder *r);
 hlc_ts reorder_end(const struct reorder *r);
 
 /* The parts of a commit, in the order in which they are returned. */
-enum commit_part { PART_VERSIONS, PART_LOG, PART_COMPARED };
-/* Where the following changes belong; at first PART_VERSIONS. Only PART_LOG has positions. */
+enum commit_part { PART_SCHEMA, PART_VERSIONS, PART_LOG, PART_COMPARED };
+/* Where the following changes belong; at first PART_VERSIONS. Only PART_SCHEMA and PART_LOG have positions, and messages. */
 void reorder_set_part(struct reorder *r, enum commit_part part, uint64_t position);
 
 struct row_change {
@@ -48,7 +48,6 @@ status MAY_YIELD reorder_add_truncate(struct reorder *r, hlc_ts ts,
                                       const struct stream_relation *relation, uint8_t options)
     MUST_CHECK;
 
-/* In PART_LOG. */
 status MAY_YIELD reorder_add_message(struct reorder *r, hlc_ts ts, slice prefix, slice content,
                                      bool is_transactional) MUST_CHECK;
 

@@ -6,6 +6,7 @@
 #include "sql/catalog/history/adopt.h"
 #include "sql/catalog/internal.h"
 #include "sql/catalog/history/historical_view.h"
+#include "sql/catalog/replication/standby.h"
 #include "sql/facts.h"
 #include "sql/func/function.h"
 #include "sql/sequence/session_values.h"
@@ -255,6 +256,7 @@ static status advance(struct sql_context *c, uint32_t oid, uint32_t any, int64_t
     sql_record_effects(c, EFFECT_NEXTVAL);
     TRY_RETURN(find_sequence(c, oid, any, &d));
     TRY_RETURN(refuse_read_only(c, d, "nextval"));
+    TRY_RETURN(standby_check_write(c->catalog, d));
     TRY_RETURN(find_logged(c, d, &run));
     t = umap_get(&s->taken, oid);
     if (run.count == 0 && t != NULL && t->storage_id == d->storage_id && t->current != t->last &&
@@ -382,6 +384,8 @@ status sequence_set(struct sql_context *c, uint32_t oid, int64_t value, bool is_
     sql_record_effects(c, EFFECT_SEQUENCE | EFFECT_IRREVERSIBLE);
     TRY_RETURN(find_sequence(c, oid, TO_SET, &d));
     TRY_RETURN(refuse_read_only(c, d, "setval"));
+    if (!access_is_superuser(c->catalog, c->user_oid)) /* a cutover hands over exact positions */
+        TRY_RETURN(standby_check_write(c->catalog, d));
     if (value < d->sequence.min || value > d->sequence.max)
         return status_new(ST_NUMERIC_OUT_OF_RANGE,
                           "setval: value %lld is out of bounds for sequence \"%s\" (%lld..%lld)",

@@ -3,6 +3,7 @@
 #include "env/groups.h"
 #include "sql/access/access.h"
 #include "sql/catalog/change.h"
+#include "sql/catalog/replication/standby.h"
 #include "sql/ddl/temporary.h"
 #include "sql/session/large_object/descriptors.h"
 #include "sql/session/retry_locks.h"
@@ -123,8 +124,10 @@ static status begin(struct sql_session *s)
     if (s->resume != NULL)
         txn_read_as(s->txn, s->resume);
     st = catalog_view_open(s->server->catalog, s->txn, s->context.database_oid, &s->view);
-    if (st_ok(st))
+    if (st_ok(st)) {
+        (void)standby_heed(s->view, true);
         st = follow_database(s);
+    }
     if (!st_ok(st)) {
         txn_rollback(s->txn);
         catalog_view_close(s->view);

@@ -193,11 +193,13 @@ const struct table_layout *table_layout_of(const struct table *t);
  * NULL) is set if a value cannot be recovered from its key. If all parts of a sharded index are
  * given, their shard is prepended; a shorter prefix may be in any shard (table_shards.h). No region
  * label is written. */
-void table_encode_parts(const struct index_layout *ix, const datum *values, const bool *nulls,
-                        size_t count, struct buf *out, bool *inexact);
+void  table_encode_parts(const struct index_layout *ix, const datum *values, const bool *nulls,
+                         size_t count, struct buf *out, bool *inexact);
+/* The bytes of the row's primary key, in `a`. The table has no row ids. */
+slice table_row_key(struct table *t, struct arena *a, const struct table_row *row);
 /* Encode a single part. `primary` omits the marker. */
-void table_encode_part(const struct layout_part *p, bool primary, datum value, bool null,
-                       struct buf *out, bool *inexact);
+void  table_encode_part(const struct layout_part *p, bool primary, datum value, bool null,
+                        struct buf *out, bool *inexact);
 
 /* ---- reading ---- */
 
@@ -285,6 +287,9 @@ status table_catch_up(struct table *t) MUST_CHECK;
 /* Insert a row with all its entries. A table without a primary key gives it a row id; row->key is
  * set. UNIQUE_VIOLATION with PostgreSQL's text when a key exists. */
 status table_insert(struct table *t, struct table_row *row) MUST_CHECK;
+
+/* From now on, table_insert() takes a row's id from its key instead of choosing one. */
+void table_keep_row_ids(struct table *t);
 
 /* Whether the last row that was inserted has the key of one that the transaction had deleted. */
 bool table_inserted_successor(const struct table *t);

@@ -30,7 +30,7 @@ struct table {
     struct index_evals          *evals;   /* NULL: no expressions */
     struct arena                *scratch; /* memory for one row's change; reset by the next */
     int64_t                      row_id_next;
-    bool                         inserted_successor;
+    bool                         inserted_successor, keeps_row_ids;
     struct buf                   key, value, key_old, value_old; /* being built */
     struct entry_batch           removals; /* its arena is NULL unless removals are batched */
     size_t                       removals_budget; /* bytes that may still be batched */

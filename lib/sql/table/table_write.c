@@ -138,18 +138,28 @@ static int64_t next_row_id(struct table *t, slice label)
     return t->row_id_next++;
 }
 
+slice table_row_key(struct table *t, struct arena *a, const struct table_row *row)
+{
+    buf_reset(&t->key);
+    row_encode_key(t->layout, row, &t->key, NULL);
+    return arena_copy(a, buf_slice(&t->key));
+}
+
 /* Set the row's key, using t->key. A table without a primary key allocates a row id. */
 static void assign_key(struct table *t, struct arena *a, struct table_row *row)
 {
-    if (t->layout->desc->has_row_id) {
+    if (!t->layout->desc->has_row_id) {
+        row->key = table_row_key(t, a, row);
+    } else if (!t->keeps_row_ids) {
         slice label = row_label(t->layout, row, a);
 
         row->key = row_id_key(t->layout, a, label, (uint64_t)next_row_id(t, label));
-        return;
     }
-    buf_reset(&t->key);
-    row_encode_key(t->layout, row, &t->key, NULL);
-    row->key = arena_copy(a, buf_slice(&t->key));
+}
+
+void table_keep_row_ids(struct table *t)
+{
+    t->keeps_row_ids = true;
 }
 
 /* ---- inserting ---- */
@@ -199,6 +209,9 @@ static status write_primary(struct table *t, struct table_row *row, struct arena
             TRY_RETURN(txn_mark_row_moved(t->txn, buf_slice(&t->key), SLICE_EMPTY));
         if (!*exists || !t->layout->desc->has_row_id)
             return STATUS_OK;
+        if (t->keeps_row_ids)
+            return status_new(ST_UNIQUE_VIOLATION, "table \"%s\" already has a row with this id",
+                              t->layout->desc->name);
         assign_key(t, a, row);
     }
 }

@@ -7,6 +7,7 @@
 #include "sql/bind/fixed_context.h"
 #include "sql/catalog/replication/inline_log.h"
 #include "sql/catalog/replication/lsn.h"
+#include "sql/catalog/replication/standby.h"
 #include "sql/catalog/replication/statement_log.h"
 #include "sql/catalog/named/publication.h"
 #include "sql/catalog/tenant.h"
@@ -148,6 +149,8 @@ status write_target_open_below(struct write_session *s, const struct write_plan 
 {
     struct write_target *t = ARENA_NEW(s->a, struct write_target);
 
+    if (p->layout->desc->kind != RELATION_VIEW)
+        TRY_RETURN(standby_check_write(s->c->catalog, p->layout->desc));
     t->named = named;
     t->session = s;
     t->plan = p;

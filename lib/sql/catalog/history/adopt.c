@@ -87,17 +87,17 @@ static void add(struct contents *c, struct descriptor d)
 }
 
 /* A statistics object may be in a permanent schema although its table is temporary. */
-static bool is_temporary(const struct catalog_view *v, const struct object *o)
+bool catalog_is_temporary(const struct catalog_view *v, struct descriptor d)
 {
-    if (o->kind == OBJECT_SCHEMA || o->kind == OBJECT_TABLE)
-        return o->kind == OBJECT_SCHEMA ? o->schema->is_temporary : o->table->is_temporary;
-    for (size_t i = 0; i < o->named->need_count; i++) {
-        const struct table_desc *t = catalog_peek_table(v, o->named->needs[i].oid);
+    if (d.kind == OBJECT_SCHEMA || d.kind == OBJECT_TABLE)
+        return d.kind == OBJECT_SCHEMA ? d.schema->is_temporary : d.table->is_temporary;
+    for (size_t i = 0; i < d.named->need_count; i++) {
+        const struct table_desc *t = catalog_peek_table(v, d.named->needs[i].oid);
 
         if (t != NULL && t->is_temporary)
             return true;
     }
-    const struct schema_desc *schema = catalog_peek_schema(v, o->named->schema_oid);
+    const struct schema_desc *schema = catalog_peek_schema(v, d.named->schema_oid);
 
     return schema != NULL && schema->is_temporary;
 }
@@ -112,7 +112,7 @@ struct descriptor *catalog_list_contents(struct catalog_view *v, struct arena *a
         struct object **all = is_listed ? view_list(v, a, kind, v->database_oid, &found) : NULL;
 
         for (size_t i = 0; i < found; i++) {
-            if (object_is_builtin(all[i]) || is_temporary(v, all[i]))
+            if (object_is_builtin(all[i]) || catalog_is_temporary(v, descriptor_of(all[i])))
                 continue;
             add(&c, descriptor_of(all[i]));
             if (kind == OBJECT_TABLE && catalog_statistics(v, all[i]->oid) != NULL)

@@ -35,6 +35,8 @@ status catalog_decode(struct catalog_view *v, slice stored, struct descriptor *o
 /* The version that `reader` sees. */
 status MAY_YIELD   catalog_read(struct catalog_view *v, struct txn *reader, enum object_kind kind,
                                 uint32_t oid, struct descriptor *out) MUST_CHECK;
+/* For a schema, a relation or a named object. */
+bool               catalog_is_temporary(const struct catalog_view *v, struct descriptor d);
 /* All permanent objects in the database of a validated view, including statistics; in `a`. */
 struct descriptor *catalog_list_contents(struct catalog_view *v, struct arena *a, size_t *count);
 /* The stored descriptors of the whole cluster, temporary ones included, without statistics; in
@@ -58,9 +60,10 @@ status MAY_YIELD catalog_new_oids(struct catalog_view *v, size_t count, uint32_t
 enum adoption {
     ADOPT_NEW,   /* the transaction allocated the OID, and writes all rows */
     ADOPT_AGAIN, /* nodes may know another descriptor of this OID, or its rows are older */
+    ADOPT_OVER,  /* it replaces one that the caller has locked; not for a database */
 };
-/* Put a descriptor that does not exist yet. Skips the checks and locks of catalog_put_table(),
- * because it may depend on objects that are adopted later. */
+/* Put a descriptor without the checks and locks of catalog_put_table(), because it may depend on
+ * objects that are adopted later. */
 status MAY_YIELD catalog_adopt(struct catalog_view *v, struct descriptor d, enum adoption how)
     MUST_CHECK;
 

@@ -167,6 +167,7 @@ struct unknown_fields {
     N(newest_dialect)                                                                              \
     N(has_c_collate)                                                                               \
     N(has_c_ctype)                                                                                 \
+    N(is_standby)                                                                                  \
     N(has_slots)                                                                                   \
     N(is_restricted)                                                                               \
     S(locale)                                                                                      \
@@ -186,6 +187,9 @@ struct unknown_fields {
     N(bypass_rls)                                                                                  \
     N(tenant_oid)                                                                                  \
     N(needs_admin)                                                                                 \
+    N(lineage)                                                                                     \
+    N(followed_lsn)                                                                                \
+    N(followed_cluster)                                                                            \
     N(original_oid)                                                                                \
     N(connection_limit)                                                                            \
     S(verifier)                                                                                    \

@@ -120,6 +120,13 @@ static status refuse_dependents(const struct ddl *d, const struct role_desc *rol
 
 /* ---- DROP ROLE ---- */
 
+status role_remove(const struct ddl *d, const struct role_desc *role)
+{
+    TRY_RETURN(refuse_dependents(d, role));
+    TRY_RETURN(membership_forget(d, role->oid));
+    return catalog_remove(d->v, OBJECT_ROLE, role->oid);
+}
+
 static status check_drop(const struct ddl *d, const struct role_desc *role)
 {
     if (role->oid == d->c->user_oid)
@@ -166,9 +173,7 @@ status ddl_drop_role(const struct ddl *d, const PgQuery__DropRoleStmt *s)
                 d, status_new(ST_UNDEFINED_OBJECT, "role \"%s\" does not exist, skipping", name));
             continue;
         }
-        TRY_RETURN(refuse_dependents(d, role));
-        TRY_RETURN(membership_forget(d, role->oid));
-        TRY_RETURN(catalog_remove(d->v, OBJECT_ROLE, role->oid));
+        TRY_RETURN(role_remove(d, role));
     }
     return STATUS_OK;
 }

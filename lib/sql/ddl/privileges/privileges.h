@@ -29,6 +29,8 @@ status role_need_admin(const struct ddl *d, const struct role_desc *role, const 
 /* Whether the user was created in the dialect 17. Its CREATEROLE then has only the powers of that
  * dialect, in every database. */
 bool   role_user_is_confined(const struct ddl *d);
+/* The role is locked exclusively. DEPENDENT_OBJECTS: nothing was changed. */
+status role_remove(const struct ddl *d, const struct role_desc *role) MUST_CHECK;
 status role_need_create_role(const struct ddl *d, const char *refusal) MUST_CHECK;
 /* "must be member of role ..." unless the current user is a member. */
 status role_check_member(const struct ddl *d, uint32_t oid) MUST_CHECK;

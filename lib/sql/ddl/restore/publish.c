@@ -2,6 +2,7 @@
 #include "sql/catalog/database_traits.h"
 #include "sql/catalog/history/journal.h"
 #include "sql/catalog/placement/placement.h"
+#include "sql/catalog/replication/standby.h"
 #include "sql/catalog/statistics.h"
 #include "sql/catalog/placement/storage_ids.h"
 #include "sql/catalog/tenant.h"
@@ -313,6 +314,7 @@ static status publish_as(struct catalog_restore *r, struct sql_context *c, struc
     p.c.notice = take_notice;
     TRY_RETURN(catalog_view_validate(d.v));
     (void)ddl_act_as(&d, OID_ROLE_BOOTSTRAP);
+    (void)standby_heed(d.v, true);
     st = publish(r, &d, plan, role == NULL);
     if (st_ok(st) && role != NULL) {
         p.c.user = role[0] != '\0' ? role : p.c.user;

@@ -31,13 +31,40 @@ status session_check_replication(struct sql_session *s)
                       s->open ? "use replication slots" : "start walsender");
 }
 
-status session_identify_system(struct sql_session *s, struct system_identity *out)
+uint64_t sql_server_system_id(struct sql_server *server)
 {
-    const struct sql_server *node = sql_server_of_node(s->server);
+    const struct sql_server *node = sql_server_of_node(server);
     const struct cluster    *cluster = node->catalog->cluster;
 
+    return cluster != NULL ? get_u64be(cluster_id(cluster)) >> 1 : (uint64_t)node->start_us;
+}
+
+/* A standby gets the passwords of all roles, and may ask for any time. */
+static status admit_standby(const struct sql_session *s)
+{
+    if (s->is_walsender && s->identity.is_superuser)
+        return STATUS_OK;
+    return status_new(ST_INSUFFICIENT_PRIVILEGE,
+                      "a standby needs the replication connection of a superuser");
+}
+
+status session_send_table(struct sql_session *s, uint64_t lsn, uint32_t oid, standby_send_fn *send,
+                          void *arg)
+{
+    hlc_ts now;
+
+    TRY_RETURN(admit_standby(s));
+    TRY_RETURN(slot_now(s->server->txns, &now));
+    if (lsn_covers(lsn) == 0 || lsn_covers(lsn) > now)
+        return status_new(ST_INVALID_PARAMETER_VALUE, "this cluster has no position " LSN_FMT,
+                          LSN_ARGS(lsn));
+    return standby_send_table(&s->server->background, &s->context, lsn, oid, send, arg);
+}
+
+status session_identify_system(struct sql_session *s, struct system_identity *out)
+{
     out->database = s->database;
-    out->id = cluster != NULL ? get_u64be(cluster_id(cluster)) >> 1 : (uint64_t)node->start_us;
+    out->id = sql_server_system_id(s->server);
     return peers_log_position(s, &out->lsn);
 }
 
@@ -261,10 +288,29 @@ status slot_reader_open(struct slot_reader *r, struct sql_session *s, const char
     r->output.c = &s->context;
     r->output.recoder = &s->recoder;
     TRY_RETURN(output_open(&r->output, slot->plugin, options, count));
+    if (r->output.decoding.is_standby)
+        TRY_RETURN(admit_standby(s));
     r->output.decoding.loses_transactions = sql_server_of_node(s->server)->loses_transactions;
     r->decoder = decoder_new(&s->server->background, &s->context, &r->output.decoding,
                              lsn_covers(r->start_lsn));
     return decoder_check_publications(r->decoder);
+}
+
+static status send_lone_message(void *slot_reader, slice content)
+{
+    struct slot_reader *r = slot_reader;
+
+    return r->output.plugin->write(
+        &r->output, &(struct stream_change){CHANGE_MESSAGE, r->start_lsn, .after = content});
+}
+
+status slot_reader_begin(struct slot_reader *r, struct sql_session *s)
+{
+    if (!r->output.decoding.is_standby)
+        return STATUS_OK;
+    return standby_send_catalog(&s->server->background, &s->context,
+                                sql_server_system_id(s->server), r->start_lsn, send_lone_message,
+                                r);
 }
 
 status slot_reader_step(struct slot_reader *r, struct stream_change *out)

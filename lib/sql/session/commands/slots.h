@@ -5,6 +5,7 @@
 
 #include "sql/catalog/replication/slot.h"
 #include "sql/replication/output.h"
+#include "sql/replication/standby.h"
 #include "sql/session/session.h"
 
 typedef status MAY_YIELD session_command_fn(struct sql_session *s, void *arg);
@@ -23,6 +24,13 @@ struct system_identity {
 };
 status MAY_YIELD session_identify_system(struct sql_session *s, struct system_identity *out)
     MUST_CHECK;
+
+/* Its `id`, on any thread. */
+uint64_t sql_server_system_id(struct sql_server *server);
+
+/* standby_send_table(), for a superuser. */
+status MAY_YIELD session_send_table(struct sql_session *s, uint64_t lsn, uint32_t oid,
+                                    standby_send_fn *send, void *arg) MUST_CHECK;
 
 enum slot_snapshot { SNAPSHOT_NOTHING, SNAPSHOT_EXPORT, SNAPSHOT_USE };
 
@@ -54,6 +62,8 @@ struct slot_reader {
 status MAY_YIELD slot_reader_open(struct slot_reader *r, struct sql_session *s, const char *name,
                                   uint64_t lsn, const struct plugin_option *options, size_t count)
     MUST_CHECK;
+/* Before the first event: pass the catalog to the output, if the consumer is a standby. */
+status MAY_YIELD slot_reader_begin(struct slot_reader *r, struct sql_session *s) MUST_CHECK;
 /* Pass the decoder's next event to the output. NO_DATA: the interval has ended. */
 status MAY_YIELD slot_reader_step(struct slot_reader *r, struct stream_change *out) MUST_CHECK;
 /* Takes ownership of `st`, and returns it, or else an error of storing the position. */

@@ -3,6 +3,7 @@
 #include "retention/history.h"
 #include "sql/catalog/history/historical_view.h"
 #include "sql/catalog/internal.h"
+#include "sql/catalog/replication/standby.h"
 #include "sql/facts.h"
 #include "sql/system/aclitem.h"
 
@@ -67,6 +68,8 @@ static status open_table(struct large_store *s, enum large_table which, struct t
         t->index_count != 1 || t->indexes[0].shard_count != 0)
         return status_new(ST_WRONG_STATE, "system table %s.%s was dropped or altered",
                           LARGE_OBJECT_SCHEMA, tables[which].name);
+    if (s->lock_mode == TABLE_LOCK_WRITE)
+        TRY_RETURN(standby_check_write(v, t));
     if (catalog_view_is_historical(v))
         TRY_RETURN(history_protect(s->c->txn, t->storage_id));
     facts_note_relation(s->c, t->oid, s->lock_mode == TABLE_LOCK_WRITE);
