@@ -33,6 +33,8 @@ static const struct extension extensions[] = {
     {18, "amcheck", "1.4", false, "functions that verify indexes and rows", NULL, NULL, 0},
     {19, "vector", "0.8.1", false, "vector data type and ivfflat and hnsw access methods", NULL,
      NULL, 0},
+    {20, "lo", "1.1", true, "a type and a trigger that delete the large objects of rows", NULL,
+     NULL, 6},
 };
 
 const struct extension *extension_at(size_t number)

@@ -19,6 +19,14 @@ static inline bool type_is_standard_domain(uint32_t oid)
     return oid >= OID_CARDINAL_NUMBER - 1 && oid <= OID_YES_OR_NO && type_by_oid(oid) != NULL;
 }
 
+enum { OID_LO = 2000020000 }; /* the domain of the extension lo */
+
+/* One of those domains, or this one. */
+static inline bool type_is_builtin_domain(uint32_t oid)
+{
+    return type_is_standard_domain(oid) || oid == OID_LO;
+}
+
 /* Shared by all domains: the I/O of the base type, plus the constraint checks. */
 TYPE_IO_DECLARE(domain);
 
@@ -29,5 +37,6 @@ TYPE_IO_DECLARE(domain);
 #define OPS_sql_identifier  DOMAIN_OVER(OID_NAME, -1), TYPE_ORDER(text)
 #define OPS_time_stamp      DOMAIN_OVER(OID_TIMESTAMPTZ, 2), TYPE_ORDER(integer)
 #define OPS_yes_or_no       DOMAIN_OVER(OID_VARCHAR, 7), TYPE_ORDER(text) /* varchar(3) */
+#define OPS_lo              DOMAIN_OVER(OID_OID, -1), TYPE_ORDER(integer)
 
 #endif

@@ -57,7 +57,7 @@ const struct type *type_at(size_t position)
 uint32_t type_base_oid(uint32_t oid)
 {
     const struct type *t =
-        type_oid_is_user(oid) || type_is_standard_domain(oid) ? type_by_oid(oid) : NULL;
+        type_oid_is_user(oid) || type_is_builtin_domain(oid) ? type_by_oid(oid) : NULL;
 
     return t != NULL && t->base_oid != 0 ? t->base_oid : oid;
 }

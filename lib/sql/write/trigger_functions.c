@@ -5,7 +5,7 @@
 #include "sql/func/implement.h"
 #include "sql/types/container/record.h"
 
-enum { OID_TSVECTOR = 3614, OID_REGCONFIG = 3734, OID_TO_TSVECTOR = 3745 };
+enum { OID_TSVECTOR = 3614, OID_REGCONFIG = 3734, OID_TO_TSVECTOR = 3745, OID_LO_UNLINK = 964 };
 
 FN(pg_trigger_depth)
 {
@@ -40,18 +40,18 @@ FN(suppress_redundant_updates_trigger)
 
 /* ---- tsvector_update_trigger(vector, configuration, text ...) ---- */
 
-struct new_row {
+struct trigger_row {
     const struct trigger_call *g;
     datum                     *values;
     bool                      *nulls;
 };
 
-static status open_row(struct arena *a, struct new_row *row)
+static status open_row(struct arena *a, slice packed, struct trigger_row *row)
 {
     struct record_view view;
     const struct type *t;
 
-    TRY_RETURN(record_open(row->g->new_row, &view));
+    TRY_RETURN(record_open(packed, &view));
     row->values = ARENA_ARRAY(a, datum, view.count);
     row->nulls = ARENA_ARRAY(a, bool, view.count);
     for (size_t i = 0; i < row->g->shape->count; i++)
@@ -61,7 +61,8 @@ static status open_row(struct arena *a, struct new_row *row)
 }
 
 /* The column that an argument of the trigger names. For OID_TEXT, varchar serves too. */
-static status find_column(const struct new_row *row, size_t argument, uint32_t type, size_t *out)
+static status find_column(const struct trigger_row *row, size_t argument, uint32_t type,
+                          size_t *out)
 {
     const struct record_shape *shape = row->g->shape;
     const char                *name = row->g->trigger->arguments[argument];
@@ -78,8 +79,8 @@ static status find_column(const struct new_row *row, size_t argument, uint32_t t
                       type_by_oid(type)->name);
 }
 
-static status find_configuration(struct fn_call *call, const struct new_row *row, bool is_column,
-                                 datum *out)
+static status find_configuration(struct fn_call *call, const struct trigger_row *row,
+                                 bool is_column, datum *out)
 {
     const struct type *t = type_by_oid(OID_REGCONFIG);
     const char        *name = row->g->trigger->arguments[1];
@@ -97,7 +98,7 @@ static status find_configuration(struct fn_call *call, const struct new_row *row
                           : STATUS_OK;
 }
 
-static status make_vector(struct fn_call *call, const struct new_row *row, bool is_column,
+static status make_vector(struct fn_call *call, const struct trigger_row *row, bool is_column,
                           datum *out)
 {
     static const bool      no_nulls[2];
@@ -125,8 +126,8 @@ static status make_vector(struct fn_call *call, const struct new_row *row, bool 
 
 static status update_vector(struct fn_call *call, bool is_column, datum *out)
 {
-    struct new_row row;
-    size_t         at;
+    struct trigger_row row;
+    size_t             at;
 
     TRY_RETURN(firing_of(call, TRIGGER_INSERT | TRIGGER_UPDATE, &row.g));
     if (row.g->trigger->argument_count < 3)
@@ -134,7 +135,7 @@ static status update_vector(struct fn_call *call, bool is_column, datum *out)
                           "the arguments of %s must be a tsvector column, a configuration and "
                           "text columns",
                           call->fn->name);
-    TRY_RETURN(open_row(call->arena, &row));
+    TRY_RETURN(open_row(call->arena, row.g->new_row, &row));
     TRY_RETURN(find_column(&row, 0, OID_TSVECTOR, &at));
     TRY_RETURN(make_vector(call, &row, is_column, &row.values[at]));
     row.nulls[at] = false;
@@ -155,7 +156,7 @@ FN(tsvector_update_trigger_column)
 
 FN(moddatetime)
 {
-    struct new_row     row;
+    struct trigger_row row;
     const struct type *t;
     size_t             at;
     status             st;
@@ -163,7 +164,7 @@ FN(moddatetime)
     TRY_RETURN(firing_of(call, TRIGGER_UPDATE, &row.g));
     if (row.g->trigger->argument_count != 1)
         return status_new(ST_INVALID_PARAMETER_VALUE, "moddatetime takes the name of one column");
-    TRY_RETURN(open_row(call->arena, &row));
+    TRY_RETURN(open_row(call->arena, row.g->new_row, &row));
     st = find_column(&row, 0, OID_TIMESTAMP, &at);
     if (!st_ok(st)) {
         st_clear(st);
@@ -174,4 +175,47 @@ FN(moddatetime)
                         &row.values[at]));
     row.nulls[at] = false;
     return record_build_shaped(call->arena, row.g->shape, row.values, row.nulls, &out->s);
+}
+
+/* ---- lo_manage(column), of the extension lo ---- */
+
+FN(lo_oid)
+{
+    *out = args[0];
+    return STATUS_OK;
+}
+
+/* *out is 0 for a null, and if there is no such row. */
+static status managed_object(struct fn_call *call, slice packed, datum *out)
+{
+    struct trigger_row row = {.g = call->context->trigger};
+    size_t             at;
+
+    out->i = 0;
+    if (packed.size == 0)
+        return STATUS_OK;
+    TRY_RETURN(open_row(call->arena, packed, &row));
+    TRY_RETURN(find_column(&row, 0, OID_OID, &at));
+    out->i = row.nulls[at] ? 0 : row.values[at].i;
+    return STATUS_OK;
+}
+
+FN(lo_manage)
+{
+    const struct trigger_call *g = call->context->trigger;
+    struct fn_call             site = *call;
+    datum                      before, after;
+
+    if (g == NULL || g->trigger->function_oid != call->fn->oid || g->trigger->argument_count == 0 ||
+        g->old_row.size + g->new_row.size == 0)
+        return status_new(
+            ST_TRIGGER_PROTOCOL,
+            "lo_manage must be called as a trigger for each row, with the name of a column");
+    TRY_RETURN(managed_object(call, g->old_row, &before));
+    TRY_RETURN(managed_object(call, g->new_row, &after));
+    out->s = g->new_row.size > 0 ? g->new_row : g->old_row;
+    if (before.i == 0 || before.i == after.i)
+        return STATUS_OK;
+    site.fn = function_by_oid(OID_LO_UNLINK);
+    return site.fn->scalar(&site, &before, &(bool){false}, &after, &(bool){false});
 }

@@ -28,7 +28,7 @@ static bool is_plain(const PgQuery__FuncCall *n)
 /* func.c handles the other built-in types. */
 static bool is_callable(uint32_t type)
 {
-    return type_oid_is_user(type) || type_is_standard_domain(type);
+    return type_oid_is_user(type) || type_is_builtin_domain(type);
 }
 
 static status coerce_all(struct binder *b, struct expr **args, size_t count, uint32_t type)

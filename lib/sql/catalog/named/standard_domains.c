@@ -44,5 +44,9 @@ const struct named_desc *standard_domain(uint32_t oid)
 
 const struct named_desc *catalog_pin_type(struct catalog_view *v, uint32_t oid)
 {
+    static const struct named_desc lo = DOMAIN(OID_LO, "lo", .over = OID_OID, .typmod = -1);
+
+    if (oid == OID_LO) /* it has no constraints, and its extension gives it a schema */
+        return &lo;
     return oid < OID_FIRST_USER ? standard_domain(oid) : catalog_pin_named(v, oid);
 }

@@ -409,7 +409,7 @@ static status domain_for_change(const struct ddl *d, struct written_name name,
     TRY_RETURN(type_find_own(d, name, &oid));
     if (type_by_oid(oid)->kind != TYPE_DOMAIN)
         return status_new(ST_WRONG_OBJECT_TYPE, "%s is not a domain", ddl_type_name(d, oid));
-    if (type_is_standard_domain(oid))
+    if (type_is_builtin_domain(oid))
         return ddl_unsupported("cannot alter built-in type %s", ddl_type_name(d, oid));
     return named_lock_by_oid(d, oid, true, out);
 }

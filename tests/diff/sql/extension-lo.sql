@@ -1,0 +1,21 @@
+-- The extension lo.
+create extension lo;
+create table scan (id int primary key, body lo, more lo[]);
+create index on scan (body);
+create trigger tidy before update or delete on scan for each row execute function lo_manage(body);
+insert into scan values (1, lo_from_bytea(71, 'x')), (2, lo_from_bytea(72, 'y')), (3, null), (4, lo_from_bytea(74, 'z'));
+select id, body, pg_typeof(body), lo_get(body), lo_oid(body), body::int8 as n, body = 71, lo(72) from scan order by body desc;
+update scan set id = id + 10, more = array[body];
+update scan set body = lo_create(73) where id = 11;
+update scan set body = null where body = 74;
+delete from scan where id > 11;
+select oid from pg_largeobject_metadata order by 1;
+select typtype, typbasetype::regtype, typinput, typoutput from pg_type where typname = 'lo';
+select data_type, domain_name, domain_schema, udt_name from information_schema.columns where column_name = 'body';
+select max(body) from scan;
+create domain image as lo check (value > 0);
+select 0::image;
+drop domain lo;
+drop extension lo;
+drop extension lo cascade;
+select 1::lo;
