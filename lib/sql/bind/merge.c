@@ -50,7 +50,7 @@ static status survey_clauses(struct merge *m, const PgQuery__MergeStmt *n)
             return status_new(ST_SYNTAX_ERROR,
                               "unreachable WHEN clause specified after unconditional WHEN clause");
         is_closed[match_of(when)] = when->condition == NULL;
-        m->has[match_of(when)] = true;
+        m->has[match_of(when)] |= kind_of_action(when) != QUERY_SELECT;
         m->privileges |= privileges[kind_of_action(when)];
         if (kind_of_action(when) != QUERY_SELECT)
             m->s->merge_events |= trigger_event_of(kind_of_action(when));

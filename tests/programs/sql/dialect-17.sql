@@ -163,3 +163,19 @@ drop database plain;
 create extension ltree;
 select 'blog.my-post'::ltree ~ '*.my-p*', 'a-b'::ltree @ 'a-b & !c', nlevel(repeat('a', 1000)::ltree), 'a-b'::ltree > 'a.b';
 select repeat('a', 1001)::ltree is null;
+
+-- DO NOTHING needs no outer join. A view hides rows from MERGE, also above an INSTEAD OF trigger.
+create table lower_rows as select 1 as id union select 2 union select 3;
+merge into lower_rows t using (values (1), (2), (3)) s (id) on t.id <= s.id and t.id >= s.id when not matched by source then delete when not matched then do nothing;
+create view triggered as select distinct * from lower_rows;
+create function pass() returns trigger language plpgsql as 'begin return coalesce(new, old); end';
+create trigger pass instead of insert or update or delete on triggered for each row execute function pass();
+create view filtered as select * from triggered where id > 1;
+with done as (merge into filtered f using (values (1), (2)) s (id) on f.id = s.id when matched then update set id = 7
+    when not matched then insert values (s.id) when not matched by source then delete returning merge_action(), f.id)
+select * from done order by 1;
+
+-- A dump grants on the support functions of extensions.
+set client_min_messages = warning;
+grant all on function ltree_compress(internal) to pg_monitor;
+grant all on function ltree_compress(int) to pg_monitor;

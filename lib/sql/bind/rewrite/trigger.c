@@ -159,13 +159,13 @@ static void assign_old_row(struct scope *s, int source, size_t column_count)
 /* The assignments end with the old row, and for MERGE with whether the join has found one. */
 static status add_source(struct binder *b, struct query *q)
 {
-    const struct table_ref *target = q->tables[q->target_table];
-    struct scope            s = {.b = b, .q = q, .table_capacity = q->table_count};
-    struct from_node       *from = ARENA_NEW(b->a, struct from_node);
-    struct table_ref       *source;
-    struct query           *rows;
+    struct table_ref *target = q->tables[q->target_table];
+    struct scope      s = {.b = b, .q = q, .table_capacity = q->table_count};
+    struct from_node *from = ARENA_NEW(b->a, struct from_node);
+    struct table_ref *source;
+    struct query     *rows;
 
-    if (target->barrier_count > 0)
+    if (target->barrier_count > 0 && q->kind != QUERY_MERGE)
         return status_new(ST_FEATURE_NOT_SUPPORTED,
                           "a view with security_barrier cannot write through the INSTEAD OF "
                           "trigger of view \"%s\"",
@@ -180,6 +180,9 @@ static status add_source(struct binder *b, struct query *q)
         source->column_names[i] = target->table->columns[i].name;
     *from = (struct from_node){.kind = FROM_TABLE, .table = scope_add_table(&s, source)};
     move_columns(q, from->table);
+    source->barriers = target->barriers;
+    source->barrier_count = target->barrier_count;
+    target->barrier_count = 0;
     assign_old_row(&s, from->table, source->column_count);
     if (q->kind == QUERY_MERGE) {
         q->from->right = from;

@@ -173,6 +173,21 @@ static status add_contents(const struct ddl *d, PgQuery__ObjectType type, const 
     return STATUS_OK;
 }
 
+/* Dumps grant on the support functions of an extension, which SQL cannot call. Most have no counterpart here. */
+static bool is_support_function(const PgQuery__Node *n)
+{
+    const PgQuery__ObjectWithArgs *o = n->object_with_args;
+
+    for (size_t i = 0; i < o->n_objargs; i++) {
+        const PgQuery__TypeName *t = o->objargs[i]->type_name;
+        const char              *name = ddl_node_string(t->names[t->n_names - 1]);
+
+        if (ddl_equal(name, "internal") || ddl_equal(name, "cstring"))
+            return true;
+    }
+    return false;
+}
+
 status grant_objects(const struct ddl *d, const PgQuery__GrantStmt *s, struct acl_targets *out)
 {
     for (size_t i = 0; i < s->n_objects; i++) {
@@ -182,7 +197,15 @@ status grant_objects(const struct ddl *d, const PgQuery__GrantStmt *s, struct ac
             TRY_RETURN(add_contents(d, s->objtype, ddl_node_string(s->objects[i]), out));
             continue;
         }
-        TRY_RETURN(find_object(d, s->objtype, s->objects[i], &target));
+        status st = find_object(d, s->objtype, s->objects[i], &target);
+
+        if (status_code(st) == ST_UNDEFINED_FUNCTION && target.kind == ACL_ON_FUNCTION &&
+            is_support_function(s->objects[i])) {
+            ddl_notice(d, status_new(ST_SUCCESS, "%s, skipping", status_message(st)));
+            st_clear(st);
+            continue;
+        }
+        TRY_RETURN(st);
         add(d, out, target);
     }
     return STATUS_OK;
