@@ -119,6 +119,16 @@ leaks() { LINERA_BIN=${LINERA_BIN:-bin} "$ROOT/tests/diff/tenant-leaks" "$@" 3>&
     done
 }
 
+@test "a full tenant can drop a table although an event trigger logs that" {
+    two_tenants
+    as acme "insert into t $(rows 5000); create table log (tag text)"
+    PGDATABASE=acme q "create function note() returns event_trigger language plpgsql as 'begin insert into public.log values (tg_tag); end';
+        create event trigger note on ddl_command_end execute function note()"
+    tenant set acme --max-disk 1MiB
+    refuses 'disk quota' as acme 'drop table if exists nothing'
+    as acme 'drop table t'
+}
+
 @test "a dropped or rebuilt index does not count" {
     two_tenants --max-disk 64MiB
     local size sizes="select pg_total_relation_size('t'), pg_database_size('acme')" before sql

@@ -304,6 +304,9 @@ static status check(struct sql_session *s, struct quota_charge *q)
         ((u->measuring == 0 || u->measured_us == 0) &&
          is_older(s->server->env, u, MAX(PAUSE_PER_WORK * u->cost_us, (uint64_t)CURRENT_US)));
 
+    if (s->context.event != NULL && q->change.drops_table &&
+        q->statement_size <= q->limit / SLACK_SHARE)
+        return STATUS_OK; /* a trigger that logs the drop must not prevent it */
     if (s->quota->schema_changes == 0 || q->change.size > 0)
         TRY_RETURN(require_fit(s, q, is_due, s->is_deleting));
     else if (is_due)

@@ -23,7 +23,7 @@ struct quota_charge {
         uint64_t held;         /* written, but not charged before the change ends */
         uint64_t freed;        /* by descriptors that were removed or have shrunk */
         uint64_t small_growth; /* of existing descriptors */
-        bool     needs_recount, starts_job;
+        bool     needs_recount, starts_job, drops_table;
     } change;
 };
 

@@ -33,6 +33,8 @@ static void charge_descriptor(struct quota_charge *from, struct quota_charge *to
     }
     if (from != NULL)
         from->change.freed += x->before.size;
+    if (from != NULL && x->before.table != NULL && x->after.table == NULL)
+        from->change.drops_table = true;
     if (to != NULL)
         quota_add(to, x->after.size);
 }
