@@ -140,6 +140,15 @@ hard_changes() {
     converges "$LINERA" "$POSTGRES"
 }
 
+@test "a restore warns if its stream may truncate a table that a foreign key references" {
+    q 'create table t (k int primary key, u int unique); create table child (u int references t (u)); create publication p for table t'
+    before=$(q 'select linera_hlc()')
+    run -0 at "$LINERA" 'insert into t values (1, 1)' "restore table t to system time '$before'"
+    [[ $output != *TRUNCATE* ]]
+    run -0 at "$LINERA" 'alter table t alter k type text' "restore table t to system time '$before'"
+    [[ $output == *'may send TRUNCATE'* ]]
+}
+
 @test "random writes and restores leave the subscriber equal, with each replica identity" {
     local round table
     both 'create table by_key (k int primary key, u int not null unique, v int); create table by_index (like by_key including all);

@@ -420,6 +420,41 @@ static status prepare(const struct table_restore *r, const struct table_desc *th
     return drop_new_identities(r, then);
 }
 
+static bool has_same_identity(const struct table_desc *now, const struct table_desc *t)
+{
+    const struct index_desc *before = table_identity_index(now), *after = table_identity_index(t);
+
+    if (before == NULL || after == NULL || before->part_count != after->part_count)
+        return before == after;
+    for (size_t i = 0; i < after->part_count; i++)
+        if (before->parts[i].column != after->parts[i].column ||
+            before->parts[i].type != after->parts[i].type)
+            return false;
+    return true;
+}
+
+/* PostgreSQL's subscriber refuses a TRUNCATE of a table that another one references. */
+static status warn_of_truncate(const struct ddl *d, const struct table_desc *now,
+                               const struct table_desc *t)
+{
+    const struct named_desc **all;
+    size_t                    count;
+
+    if (t->inbound_count == 0 || has_same_identity(now, t))
+        return STATUS_OK;
+    TRY_RETURN(catalog_list_named(d->v, d->a, OBJECT_PUBLICATION, &all, &count));
+    while (count > 0 && publication_route(d->v, all[count - 1], now).as == NULL)
+        count--;
+    if (count > 0)
+        ddl_warning(d, status_hint(status_new(ST_SUCCESS,
+                                              "the key of table \"%s\" changes, so its streams may "
+                                              "send TRUNCATE and all rows",
+                                              t->name),
+                                   "Repeat that change at each subscriber. At PostgreSQL, drop the "
+                                   "foreign keys to the table until it has caught up."));
+    return STATUS_OK;
+}
+
 static status replace(struct table_restore *r, struct restore_member *m, struct umap *settled)
 {
     const struct ddl  *d = r->d;
@@ -433,6 +468,7 @@ static status replace(struct table_restore *r, struct restore_member *m, struct 
     TRY_RETURN(claim_index_names(d, t, m->now));
     TRY_RETURN(restore_unlink_keys(r, m, t));
     tell_lost_parts(d, m->now, t);
+    TRY_RETURN(warn_of_truncate(d, m->now, t));
     TRY_RETURN(publications_follow_names(d, m->now, t));
     TRY_RETURN(catalog_put_table(d->v, t));
     statement_log_note_replaced(d->v, t);
