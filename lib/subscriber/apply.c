@@ -152,7 +152,9 @@ static status add_row(struct applier *x, const struct stream_change *c)
     if (m == NULL)
         return STATUS_OK;
     if (m->target == NULL)
-        TRY_RETURN(target_new(x->c, x->arena, m->desc, c->relations[0], &m->target));
+        TRY_RETURN(target_new(x->c, x->arena, m->desc, c->relations[0],
+                              x->follower != NULL && x->follower->record->compares_schemas,
+                              &m->target));
     if (target_checks_read_tables(m->target))
         TRY_RETURN(applier_flush(x));
     ASSERT(x->pending_count < KNOB(APPLY_BATCH_ROWS));

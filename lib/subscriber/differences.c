@@ -4,6 +4,7 @@
  * view `relations` count, on each side that has the view. */
 #include "base/sort.h"
 #include "sql/catalog/named/publication.h"
+#include "sql/catalog/replication/standby.h"
 #include "sql/table/table.h"
 #include "subscriber/subscriber_internal.h"
 
@@ -15,7 +16,7 @@ enum {
     LISTED_MAX = 20,
 };
 
-#define OWN_SCHEMA "linera_migrate"
+#define OWN_SCHEMA STANDBY_LOCAL_SCHEMA
 
 /* Each row has a schema, a table, and one fact about it: a letter of `enum fact` and a name. Large objects count as a table that no subscriber has. */
 #define SOURCE_FACTS                                                                               \
@@ -121,12 +122,6 @@ static void match_table(struct comparison *x, struct sql_context *c, const char 
             match(x, schema, t, HAS_COLUMN, t->columns[i].name);
 }
 
-/* Only a migration owns that schema. Elsewhere, any role could have written its objects. */
-static bool is_migration(const subscription_record *r)
-{
-    return r->n_publications == 1 && strcmp(r->publications[0], OWN_SCHEMA) == 0;
-}
-
 static status take_moving(void *comparison, const struct batch *b)
 {
     struct comparison *x = comparison;
@@ -156,7 +151,7 @@ static status match_tables(struct sql_context *c, struct arena *a, void *compari
     const struct table_desc **tables;
     size_t                    count;
 
-    if (is_migration(x->w->record))
+    if (subscription_is_migration(x->w->record))
         TRY_RETURN(read_moving(x, c));
     TRY_RETURN(catalog_list_tables(c->catalog, a, &tables, &count));
     for (size_t i = 0; i < count; i++) {
@@ -204,7 +199,7 @@ static status find_other_changes(struct comparison *x, struct source *s)
 {
     struct source_rows has_digest = {.width = 1}, has_changed = {.width = 1};
 
-    if (x->count > 0 || !is_migration(x->w->record))
+    if (x->count > 0 || !subscription_is_migration(x->w->record))
         return STATUS_OK;
     TRY_RETURN(source_begin_transaction(s, x->a, NULL));
     TRY_RETURN(source_query(s, x->a, HAS_DIGEST, &has_digest));
@@ -225,7 +220,7 @@ static status compare(struct comparison *x, struct source *s)
         source_quote_list(x->a, '\'', w->record->publications, w->record->n_publications);
 
     TRY_RETURN(source_begin_transaction(s, x->a, NULL));
-    if (is_migration(w->record))
+    if (subscription_is_migration(w->record))
         TRY_RETURN(source_query(s, x->a, HAS_RELATIONS, &has_relations));
     /* Such a migration copies unlogged tables and large objects itself. */
     const char *facts = has_relations.count > 0
@@ -271,6 +266,19 @@ void differences_set_count(struct apply_worker *w, size_t count)
     w->difference_count = count;
 }
 
+static status follow_differences(struct apply_worker *w, struct source *s)
+{
+    while (w->difference_count > 0 && w->progress->is_streaming && !w->has_new_tables) {
+        bool has_changed;
+
+        TRY_RETURN(catalog_follow(w, s, true, &has_changed));
+        if (!has_changed)
+            break;
+        TRY_RETURN(compare_once(w, s));
+    }
+    return STATUS_OK;
+}
+
 /* The stream reports the errors of the source. */
 void differences_main(struct env *env, void *worker)
 {
@@ -286,7 +294,9 @@ void differences_main(struct env *env, void *worker)
         if (st_ok(st)) {
             pause_us = MAX(PAUSE_FACTOR * (env_mono_us(env) - began_us), (uint64_t)PAUSE_MIN_US);
             pause_us = MIN(pause_us, (uint64_t)PAUSE_MAX_US);
-        } else {
+            st = follow_differences(w, s);
+        }
+        if (!st_ok(st)) {
             source_close(s);
             s = NULL;
         }

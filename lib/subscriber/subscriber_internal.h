@@ -55,14 +55,15 @@ struct apply_worker {
     uint64_t              batch_lsn;   /* the commit LSN of the open batch's last transaction */
     size_t                batch_count; /* its transactions */
     bool                  is_copying;
-    bool                  has_heard;     /* from the source, since the last feedback */
-    bool                  is_healthy;    /* it has worked for a few seconds */
-    uint64_t              busy_until_us; /* after this, the last batch's lag is outdated */
-    struct buf            differences;   /* as in progress_record, but newer */
-    size_t                difference_count;
-    status                result;
-    bool                  has_ended;
-    struct env_cond       ended;
+    bool            has_new_tables; /* the attempt must end, so that the next one copies them */
+    bool            has_heard;      /* from the source, since the last feedback */
+    bool            is_healthy;     /* it has worked for a few seconds */
+    uint64_t        busy_until_us;  /* after this, the last batch's lag is outdated */
+    struct buf      differences;    /* as in progress_record, but newer */
+    size_t          difference_count;
+    status          result;
+    bool            has_ended;
+    struct env_cond ended;
 };
 
 /* ---- worker.c ---- */
@@ -112,6 +113,19 @@ status MAY_YIELD pairing_store(struct apply_worker *w, struct sql_context *c, st
 void differences_main(struct env *env, void *worker);
 /* It also updates the node's metric. */
 void differences_set_count(struct apply_worker *w, size_t count);
+
+/* ---- catalog_follow.c ---- */
+
+/* Only a migration owns the schema linera_migrate. Elsewhere, any role could have written its objects. */
+static inline bool subscription_is_migration(const subscription_record *r)
+{
+    return r->n_publications == 1 && strcmp(r->publications[0], "linera_migrate") == 0;
+}
+
+/* Repeat the changes of a migration's source that can be followed. Some enable others, so call it again
+ * after *has_changed. `s` is an ordinary connection. */
+status MAY_YIELD catalog_follow(struct apply_worker *w, struct source *s, bool is_streaming,
+                                bool *has_changed) MUST_CHECK;
 
 /* ---- standby.c: a subscription with follow_schema ---- */
 

@@ -223,6 +223,21 @@ static bool may_copy(const struct catalog_view *v, uint32_t role, const struct t
            access_has(v, role, ACL_ON_SCHEMA, t->schema_oid, ACL_USAGE);
 }
 
+/* A migration follows the drop later (catalog_follow.c). Until then the table ignores all changes. */
+static status notice_drop(struct copier *x, struct arena *a, const char *name)
+{
+    struct source_rows rows = {.width = 1};
+
+    if (!subscription_is_migration(x->plan->w->record))
+        return STATUS_OK;
+    TRY_RETURN(source_query(
+        x->source, a,
+        arena_printf(a, "SELECT 1 WHERE to_regclass(%s) IS NULL", source_quote(a, '\'', name)),
+        &rows));
+    x->state.lsn = rows.count > 0 ? UINT64_MAX : x->state.lsn;
+    return STATUS_OK;
+}
+
 static status load(struct copier *x, struct sql_context *c, struct arena *a,
                    const struct table_desc *t)
 {
@@ -230,6 +245,9 @@ static status load(struct copier *x, struct sql_context *c, struct arena *a,
         {.schema = arena_strdup(a, table_schema_name(c, t)), .name = t->name},
         .name = applier_table_text(c, a, t)};
 
+    TRY_RETURN(notice_drop(x, a, p.name));
+    if (x->state.lsn == UINT64_MAX)
+        return STATUS_OK;
     TRY_RETURN(describe(x, a, &p));
     for (size_t i = 0; i < p.relation.column_count; i++)
         TRY_RETURN(target_find_column(t, p.relation.columns[i].name, &(size_t){0}));

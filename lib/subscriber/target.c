@@ -113,7 +113,8 @@ status target_find_column(const struct table_desc *t, const char *name, size_t *
                        "Add the column, and run ALTER SUBSCRIPTION ... ENABLE.");
 }
 
-static status bind_defaults(struct apply_target *x, const bool *is_sent)
+static status bind_defaults(struct apply_target *x, const struct table_layout *layout,
+                            const bool *is_sent, bool is_ahead)
 {
     for (size_t i = 0; i < x->desc->column_count; i++) {
         const struct column_desc *column = &x->desc->columns[i];
@@ -121,7 +122,12 @@ static status bind_defaults(struct apply_target *x, const bool *is_sent)
 
         if (is_sent[i] || column->dropped || column->generated_stored)
             continue;
-        TRY_RETURN(bind_omitted_value(x->c, x->arena, x->desc, column, &e));
+        if (is_ahead && (column->missing_text != NULL || !column->not_null))
+            e = layout->missing_null[i]
+                    ? expr_null(x->arena, column->type, -1)
+                    : expr_const(x->arena, column->type, layout->missing[i], -1);
+        else
+            TRY_RETURN(bind_omitted_value(x->c, x->arena, x->desc, column, &e));
         TRY_RETURN(collate_expression(x->c, x->arena, e));
         TRY_RETURN(eval_compile(&x->eval, e, &x->defaults[i]));
     }
@@ -129,7 +135,7 @@ static status bind_defaults(struct apply_target *x, const bool *is_sent)
 }
 
 status target_new(struct sql_context *c, struct arena *a, const struct table_desc *t,
-                  const struct stream_relation *r, struct apply_target **out)
+                  const struct stream_relation *r, bool is_ahead, struct apply_target **out)
 {
     struct apply_target       *x = *out = ARENA_NEW(a, struct apply_target);
     bool                      *is_sent = ARENA_ARRAY(a, bool, t->column_count);
@@ -153,8 +159,8 @@ status target_new(struct sql_context *c, struct arena *a, const struct table_des
         is_sent[x->positions[i]] = true;
         x->is_identity[x->positions[i]] = r->columns[i].is_key;
     }
-    TRY_RETURN(bind_defaults(x, is_sent));
     TRY_RETURN(table_layout_new(c, a, t, &layout));
+    TRY_RETURN(bind_defaults(x, layout, is_sent, is_ahead));
     TRY_RETURN(write_plan_new(c, a, layout, &x->plan));
     for (size_t i = 0; i < x->plan->check_count; i++) {
         const struct expr *e = x->plan->checks[i].condition;

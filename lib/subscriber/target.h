@@ -21,9 +21,11 @@ status target_become_owner(struct sql_context *c, struct arena *a, const struct 
 status target_find_column(const struct table_desc *t, const char *name, size_t *position)
     MUST_CHECK;
 
-/* For the rest of the transaction, in `a`. `t` is locked, and `r` is not kept. */
+/* For the rest of the transaction, in `a`. `t` is locked, and `r` is not kept. With `is_ahead`, the source has yet to add the
+ * columns that it lacks. A new row then gets the value that ADD COLUMN has given the old ones. */
 status MAY_YIELD target_new(struct sql_context *c, struct arena *a, const struct table_desc *t,
-                            const struct stream_relation *r, struct apply_target **out) MUST_CHECK;
+                            const struct stream_relation *r, bool is_ahead,
+                            struct apply_target **out) MUST_CHECK;
 const char      *target_table_name(const struct apply_target *t);
 
 /* A group of changes that are written like one statement. */

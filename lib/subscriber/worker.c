@@ -282,6 +282,10 @@ static void supervise(struct apply_worker *w)
             st = STATUS_OK;
             break;
         }
+        if (w->has_new_tables) {
+            st = STATUS_NO_DATA;
+            break;
+        }
         uint64_t lsn = w->progress->applied_lsn;
 
         st = transact(w, beat, w);
@@ -358,6 +362,26 @@ static status record_end(struct sql_context *c, struct arena *a, void *worker)
     return write_job(w, c, a, job, &p);
 }
 
+/* The stream or a copy may have met a table or a column before the last look at the catalog did. */
+static bool has_followed_source(struct apply_worker *w)
+{
+    enum status_code code = status_code_from_sqlstate(status_sqlstate(w->result));
+    struct source   *s = NULL;
+    bool             has_changed = false;
+
+    if (!w->record->compares_schemas ||
+        (code != ST_UNDEFINED_TABLE && code != ST_UNDEFINED_COLUMN && code != ST_WRONG_STATE &&
+         code != ST_CHECK_VIOLATION))
+        return false;
+    status st = source_open(w->env, &w->source_options, false, &s);
+
+    if (st_ok(st))
+        st = catalog_follow(w, s, false, &has_changed);
+    st_clear(st);
+    source_close(s);
+    return has_changed;
+}
+
 /* OK: make another attempt. */
 static status attempt(struct apply_worker *w, struct job_run *run)
 {
@@ -375,7 +399,8 @@ static status attempt(struct apply_worker *w, struct job_run *run)
     run->silence_us = status_code(w->result) == ST_TIMED_OUT
                           ? MIN(2 * run->silence_us, SILENCE_MAX_US)
                           : SILENCE_US;
-    if (w->result == STATUS_NO_DATA || env_cancelled(w->env))
+    if (w->result == STATUS_NO_DATA || w->has_new_tables || env_cancelled(w->env) ||
+        (!st_ok(w->result) && has_followed_source(w)))
         return STATUS_OK;
     /* Apply the transactions before the failed one, and find its LSN. */
     if (!st_ok(w->result) && w->batch_count > 1 && !job_error_is_transient(w->result)) {

@@ -1,0 +1,66 @@
+#!/usr/bin/env bats
+# A migration follows the new tables, partitions and columns of PostgreSQL by itself.
+bats_require_minimum_version 1.5.0
+load common
+load migrate
+
+# A role that only owns the tables moves them. started [SQL...]
+started() {
+    replicating_postgres
+    at "$POSTGRES" "create role app login replication password 'secret'" 'create role clerk' 'create database old owner app'
+    SOURCE="$POSTGRES dbname=old user=app password=secret"
+    at "$SOURCE" "create table t (k serial primary key, v text); insert into t (v) values ('a');
+        create table log (day int primary key, note text) partition by range (day); create index on log (note);
+        create table log1 partition of log for values from (10) to (20); insert into log values (10)" "$@"
+    migrate start
+}
+has_followed() {
+    converges "$SOURCE" "$TARGET"
+    until_true 60 reports error null 2>/dev/null || { migrate status && false; }
+    reports stream streaming
+}
+
+@test "a nightly job creates, detaches, attaches and drops partitions" {
+    started
+    at "$SOURCE" 'create table log2 partition of log for values from (20) to (30)' 'insert into log values (11), (20)' 'drop table log1'
+    has_followed
+    at "$SOURCE" 'alter table log detach partition log2' 'insert into log2 values (99)' \
+        'create table log3 (like log including all); insert into log3 values (30)' 'alter table log attach partition log3 for values from (30) to (40)'
+    has_followed
+    at "$SOURCE" 'drop table log3; create table log3 partition of log for values from (30) to (50); insert into log values (45)'
+    has_followed
+    migrate cutover
+}
+
+@test "new tables arrive with their definitions and privileges, and are read-only" {
+    started 'alter default privileges grant all on tables to clerk'
+    at "$SOURCE" "create table u (k int generated always as identity primary key, n serial, t int references t, v text unique check (v <> ''));
+        revoke delete on u from clerk; alter table u enable row level security; create policy own on u to clerk using (k = 1);
+        comment on column u.v is 'it''s'; insert into u (t, v) values (1, 'x')"
+    has_followed
+    refuses read-only at "$TARGET" 'delete from u'
+    migrate cutover
+    answers "$TARGET" "insert into u (v) values ('y') returning k, n, has_table_privilege('clerk', 'u', 'delete')" '2|2|f'
+}
+
+@test "added columns get the source's values, also if their defaults are dropped at once" {
+    started
+    at "$SOURCE" "insert into t (v) values ('b')" 'alter table t add a int, add at timestamptz not null default now()' \
+        'alter table t add b int not null default 7; alter table t alter b drop default' 'insert into t (b) values (8)' \
+        "alter table log add c text default 'c'" 'insert into log values (12)'
+    has_followed
+    at "$SOURCE" 'alter table t alter b type int using b + 1'
+    reports error 'the rows of table public.t have not been compared since its columns changed; run "migrate sync"'
+    migrate sync
+    migrate cutover
+}
+
+@test "a table without a replica identity is not published, and computed values pause the stream" {
+    started
+    at "$SOURCE" 'create table keyless (a int); insert into keyless values (1)' 'create table u (k int primary key); insert into u values (1)'
+    until_true 60 answers "$TARGET" 'table u' 1
+    at "$SOURCE" 'delete from keyless' 'drop table keyless' 'alter table t add r float8 default random()' 'insert into t default values'
+    until_true 60 reports stream paused
+    migrate sync
+    has_followed
+}
