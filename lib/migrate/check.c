@@ -144,6 +144,19 @@ static status check_source(struct migration *m, bool is_starting, struct survey 
     return findings_add(source, STEP("pause_findings"));
 }
 
+static status choose_options(struct migration *m, struct survey *out)
+{
+    struct migration_side *model = out->exists ? &m->target : &m->source;
+
+    TRY_RETURN(RUN(model, m->follows_schema ? "exact_traits" : "database_options"));
+    out->options = side_copy_cell(model, m->follows_schema ? 1 : 0);
+    if (m->follows_schema) {
+        out->encoding = side_copy_cell(model, 0);
+        out->collation = "C"; /* the options have it */
+    }
+    return STATUS_OK;
+}
+
 status migration_survey(struct migration *m, bool is_starting, struct survey *out)
 {
     struct migration_side *source = &m->source, *cluster = &m->extra;
@@ -168,6 +181,7 @@ status migration_survey(struct migration *m, bool is_starting, struct survey *ou
                                       "the source is older than PostgreSQL %d", VERSION_MIN),
                            "upgrade it, or move with pg_dump or CREATE SUBSCRIPTION");
     TRY_RETURN(choice_extend(m));
+    TRY_RETURN(standby_choose(m, out));
     TRY_RETURN(check_source(m, is_starting, out));
     TRY_RETURN(RUN(source, "roles"));
     TRY_RETURN(findings_add(cluster, STEP("role_findings", side_cell(source, 0))));
@@ -180,9 +194,7 @@ status migration_survey(struct migration *m, bool is_starting, struct survey *ou
         TRY_RETURN(findings_add(&m->target,
                                 STEP("target_findings", out->collation, side_cell(source, 0))));
 
-    struct migration_side *model = out->exists ? &m->target : source;
-    TRY_RETURN(RUN(model, "database_options"));
-    out->options = side_copy_cell(model, 0);
+    TRY_RETURN(choose_options(m, out));
     return check_way_back(m, is_starting);
 }
 
@@ -204,6 +216,8 @@ static status rehearse_in(struct migration *m, const char *scratch, const char *
     TRY_RETURN(side_open(s, scratch));
     TRY_RETURN(attempts_begin(s));
     TRY_RETURN(schema_create(m, &(struct difference *){NULL}));
+    if (m->follows_schema) /* a standby runs no statement again */
+        return STATUS_OK;
     TRY_RETURN(schema_generate(s, s, STEP("drop_unvalidated", "{}")));
     return rehearse(s, encoding);
 }

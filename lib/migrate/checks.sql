@@ -29,11 +29,14 @@ UNION ALL SELECT 'warning', 'event trigger ' || evtname, 'it fires for the migra
     FROM {firing_events} e
 UNION ALL SELECT 'warning', name, format('constraint %I is NOT VALID, so the target gets it after the copy', conname)
     FROM {relations} r JOIN pg_constraint ON conrelid = r.oid WHERE contype = 'c' AND NOT convalidated
-UNION ALL SELECT 'warning', 'publication ' || pubname, 'it will include the tables of the schema linera_migrate, which its subscribers may lack'
-    FROM pg_publication WHERE puballtables
 UNION ALL SELECT DISTINCT 'change', 'setting ' || name,
         'a role or the database sets it to replica, so it could still write at the old primary, and those writes would be lost; reset it'
     FROM {stored_settings} s WHERE name = 'session_replication_role' AND lower(value) = 'replica'
+UNION ALL {replication_findings}
+
+--@ replication_findings: the end of that query
+SELECT 'warning', 'publication ' || pubname, 'it will include the tables of the schema linera_migrate, which its subscribers may lack'
+    FROM pg_publication WHERE puballtables
 UNION ALL SELECT 'warning', 'subscription ' || subname, 'it is neither moved nor stopped; a cutover is refused while it is enabled'
     FROM pg_subscription WHERE subdbid = {this_database}
 ORDER BY 1, 2, 3
@@ -148,7 +151,7 @@ WHERE rolname <> current_user AND rolcanlogin AND rolpassword IS NULL AND value 
 SELECT coalesce(json_object_agg(rolname, oid IN (
         SELECT roleid FROM pg_auth_members JOIN pg_roles m ON m.oid = member WHERE NOT m.rolsuper
         UNION SELECT proowner FROM pg_proc WHERE prosecdef
-        UNION SELECT v.relowner FROM pg_class t, {relations} v
+        UNION SELECT v.relowner FROM pg_class t, {all_relations} v
             WHERE t.relrowsecurity AND v.relkind IN ('v', 'm') AND (t.relforcerowsecurity OR t.relowner <> v.relowner)
         UNION SELECT relowner FROM pg_class WHERE relrowsecurity AND relforcerowsecurity)), json_build_object())
 FROM pg_roles WHERE NOT rolsuper AND oid NOT IN ({neighbours}) OR oid IN ({bare_roles})
@@ -180,7 +183,7 @@ WHERE NOT rolsuper AND (member IN (SELECT member FROM theirs) OR role IN (SELECT
 SELECT {role_tenant} FROM pg_roles JOIN pg_database ON datdba = pg_roles.oid WHERE datname = current_database()
 
 --@ target_findings: for a database that exists, given the source's collation and tenant
-SELECT 'error', 'target', format('database %I is not empty', current_database()) WHERE EXISTS {relations}
+SELECT 'error', 'target', format('database %I is not empty', current_database()) WHERE EXISTS {all_relations}
 UNION ALL SELECT 'error', 'target', format('database %I would leave the tenant %I, because the source belongs to another; '
         'let start create it', current_database(), split_part(name, '=', 2))
     FROM ({tenant}) t (name) WHERE name <> nullif({2}, '')

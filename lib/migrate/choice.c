@@ -49,6 +49,11 @@ status choice_extend(struct migration *m)
     const char            *before = migration_choice(m);
     const cJSON           *each;
 
+    if (m->follows_schema)
+        return cJSON_GetArraySize(m->excluded) == 0
+                   ? STATUS_OK
+                   : status_hint(status_new(ST_WRONG_STATE, "a standby follows the whole database"),
+                                 "finish this migration, and start another with these options");
     cJSON_ArrayForEach(each, m->excluded) TRY_RETURN(exclude(m, p, each->valuestring));
     if (m->primary == NULL) {
         TRY_RETURN(RUN(p, "tenant"));

@@ -184,5 +184,6 @@ UNION ALL SELECT 'warning', 'function ' || p.oid::regprocedure, format('its text
 ORDER BY 1, 2, 3
 
 --@ install_relations: for the subscription. It depends on no table of the application.
+ALTER TABLE linera_migrate.state ADD IF NOT EXISTS known_columns text;
 CREATE OR REPLACE VIEW linera_migrate.relations AS SELECT c.oid {moving_relations};
 GRANT SELECT ON linera_migrate.relations TO PUBLIC

@@ -260,6 +260,7 @@ status side_load(struct migration_side *s, bool locks)
     s->is_finishing = side_is_true(s, 3);
     s->is_fenced = side_is_true(s, 4);
     s->is_one_way = side_is_true(s, 5);
+    s->migration->follows_schema = side_is_true(s, 7);
     /* A killed command may have extended only one side's. */
     if (strlen(side_cell(s, 6)) > strlen(migration_choice(s->migration)))
         s->migration->choice = side_copy_cell(s, 6);

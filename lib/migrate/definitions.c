@@ -404,6 +404,9 @@ status definitions_compare(struct migration *m, struct difference **out)
 {
     struct named_texts source, target;
 
+    *out = NULL;
+    if (m->follows_schema)
+        return STATUS_OK;
     TRY_RETURN(read_side(&m->source, &source));
     TRY_RETURN(read_side(&m->target, &target));
     *out = differences_between(m->arena, &source, &target);

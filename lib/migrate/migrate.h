@@ -34,9 +34,10 @@ struct migration {
     cJSON                *report;
     uint64_t              deadline_us; /* by now_us(); UINT64_MAX: none */
     uint64_t              pause_max_us;
-    const char           *switch_command; /* runs when the primary has changed; may be NULL */
-    const char           *pg_dump;        /* the program; NULL: search for it; "none" */
-    bool                  is_one_way;     /* a cutover creates no stream back */
+    const char           *switch_command;   /* runs when the primary has changed; may be NULL */
+    const char           *pg_dump;          /* the program; NULL: search for it; "none" */
+    bool                  is_one_way;       /* a cutover creates no stream back */
+    bool                  separates_schema; /* a new replica does not follow the schema by itself */
     bool         skips_sample; /* a cutover compares no rows, and sync only altered tables */
     bool         is_dry_run;   /* sync changes nothing */
     bool         is_forced;    /* promote accepts all losses and differences */
@@ -53,6 +54,7 @@ struct migration {
     struct migration_side  extra;            /* a temporary third connection */
     const char            *choice;           /* see choice.sql; NULL: everything moves */
     const char            *own_roles;        /* an array of those that sync may change */
+    bool                   follows_schema;   /* see standby.c */
     bool                   is_undoing;       /* interrupts are ignored */
     uint64_t               failing_since_us; /* the stream; 0: it works */
 };

@@ -231,6 +231,13 @@ struct way_back {
 /* Whether the server of `s` can follow a primary, by its version, its settings and the role. */
 status way_back_find(struct migration_side *s, struct way_back *out) MUST_CHECK;
 
+/* ---- standby.c ---- */
+
+/* Set m->follows_schema for a new migration, or warn why not. m->extra is the target cluster. */
+status standby_choose(struct migration *m, const struct survey *x) MUST_CHECK;
+/* Resume the stream, and copy all rows again if some differ. */
+status standby_sync(struct migration *m) MUST_CHECK;
+
 /* ---- start.c ---- */
 
 /* Extend the choice of an open migration, and store it at both sides with all that depends on it. */

@@ -249,8 +249,9 @@ static status create_objects(struct migration_side *s)
         TRY_RETURN(RUN(s, "shared_roles", side_cell(&m->source, 0)));
         request.confined_roles = side_copy_cell(s, 0);
     }
+    request.tables = m->follows_schema ? "{}" : NULL; /* the stream has the other objects */
     TRY_RETURN(RUN(s, "needs_own_reader"));
-    if (side_is_true(s, 0))
+    if (side_is_true(s, 0) || m->follows_schema)
         return schema_copy(&m->source, &request, s);
     st = pg_dump_schema(&m->source, &script);
     if (st_ok(st))
@@ -302,7 +303,8 @@ status schema_create(struct migration *m, struct difference **out)
     TRY_RETURN(RUN(s, "lock_roles", passwords, side_cell(source, 0)));
     const PGresult *locks = side_keep_result(s);
 
-    TRY_RETURN(definitions_of_source(m, &before));
+    if (!m->follows_schema)
+        TRY_RETURN(definitions_of_source(m, &before));
     TRY_RETURN(schema_read_server_settings(source, true, &settings));
     TRY_RETURN(schema_generate(s, s, STEP("carry_settings", settings)));
     TRY_RETURN(create_objects(s));
@@ -312,5 +314,5 @@ status schema_create(struct migration *m, struct difference **out)
     TRY_RETURN(RUN(source, "connecting_roles"));
     TRY_RETURN(schema_generate(s, s, STEP("admit_to_tenant", side_cell(source, 0))));
     *out = NULL;
-    return m->has_errors ? STATUS_OK : definitions_check_copy(m, &before, out);
+    return m->has_errors || m->follows_schema ? STATUS_OK : definitions_check_copy(m, &before, out);
 }

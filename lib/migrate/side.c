@@ -91,14 +91,20 @@ const char *json_take_text(struct arena *a, cJSON *json)
     return copy;
 }
 
-static void expand(const struct migration *m, slice name, const char *const *arguments,
-                   struct buf *out)
+static const char *find_step(const char *prefix, slice name)
 {
     SCOPED(buf) struct buf heading = {0};
 
-    buf_printf(&heading, "\n--@ %.*s:", SLICE_FMT(name));
-    const char *at = strstr(migrate_steps_sql, buf_cstr(&heading));
+    buf_printf(&heading, "\n--@ %s%.*s:", prefix, SLICE_FMT(name));
+    return strstr(migrate_steps_sql, buf_cstr(&heading));
+}
 
+static void expand(const struct migration *m, slice name, const char *const *arguments,
+                   struct buf *out)
+{
+    const char *at = m->follows_schema ? find_step("standby ", name) : NULL;
+
+    at = at != NULL ? at : find_step("", name);
     ASSERT(at != NULL);
     for (at = strchr(at + 1, '\n'); *at != '\0' && strncmp(at, "\n\n", 2) != 0; at++) {
         if (*at != '{') {

@@ -55,6 +55,8 @@ static status update_side(struct migration_side *s)
 {
     const char *defaults;
 
+    if (s->migration->follows_schema)
+        return STATUS_OK;
     TRY_RETURN(side_query(s, "BEGIN"));
     TRY_RETURN(side_suspend_defaults(s, &defaults));
     TRY_RETURN(choice_store(s));

@@ -9,8 +9,11 @@ FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE {is_user_schem
     AND c.oid NOT IN (SELECT objid FROM pg_depend WHERE classid = 'pg_class'::regclass AND deptype = 'e')
     AND (cardinality({choice}) = 0 OR c.oid NOT IN {tables_left_out})
 
---@ relations: a subquery
+--@ all_relations: a subquery
 (SELECT c.*, c.oid::regclass::text AS name {moving_relations})
+
+--@ relations: a subquery; those that the commands create, publish and fence
+{all_relations}
 
 --@ is_streamed: a condition on pg_class
 (relkind = 'r' AND relpersistence = 'p')
@@ -60,15 +63,19 @@ SELECT pg_try_advisory_lock(7811896410355428711)
 SELECT to_regclass('linera_migrate.state') IS NOT NULL
 
 --@ state:
-SELECT id, side, epoch, is_finishing, is_fenced, to_jsonb(s) ->> 'is_one_way', to_jsonb(s) ->> 'choice' FROM linera_migrate.state s
+SELECT id, side, epoch, is_finishing, is_fenced, to_jsonb(s) ->> 'is_one_way', to_jsonb(s) ->> 'choice', to_jsonb(s) ->> 'follows_schema'
+FROM linera_migrate.state s
 
---@ install: once, with the id, side and epoch. The grants keep pg_dump working for ordinary roles.
+--@ install_state: given the id, side and epoch. The grants keep pg_dump working for ordinary roles.
 CREATE SCHEMA linera_migrate;
 CREATE TABLE linera_migrate.state (id text PRIMARY KEY, side text, epoch int, is_finishing boolean, is_fenced boolean);
 INSERT INTO linera_migrate.state VALUES (coalesce(nullif({1}, ''), left(md5(gen_random_uuid()::text), 12)), {2}, {3}, false, false);
 CREATE TABLE linera_migrate.marker (id int PRIMARY KEY, n bigint);
 GRANT USAGE ON SCHEMA linera_migrate TO PUBLIC;
-GRANT SELECT ON linera_migrate.state, linera_migrate.marker TO PUBLIC;
+GRANT SELECT ON linera_migrate.state, linera_migrate.marker TO PUBLIC
+
+--@ install: once, given the same
+{install_state};
 CREATE PUBLICATION linera_migrate FOR TABLE linera_migrate.marker;
 {lift_fence}
 
@@ -241,7 +248,7 @@ SELECT string_agg(DISTINCT name, ',') FROM (
         SELECT prosrc FROM pg_proc WHERE oid >= 16384
         UNION ALL SELECT concat(pg_get_expr(polqual, polrelid), pg_get_expr(polwithcheck, polrelid)) FROM pg_policy
         UNION ALL SELECT pg_get_expr(adbin, adrelid) FROM pg_attrdef
-        UNION ALL SELECT pg_get_viewdef(oid) FROM {relations} r WHERE relkind IN ('v', 'm')
+        UNION ALL SELECT pg_get_viewdef(oid) FROM {all_relations} r WHERE relkind IN ('v', 'm')
     ) d (definition), regexp_matches(definition, 'current_setting\s*\(\s*''(\w+\.[\w.]+)''', 'gi') m
     UNION ALL SELECT unnest(string_to_array({1}, ','))
     UNION ALL SELECT 'pg_trgm.' || unnest(ARRAY['', 'word_', 'strict_word_']) || 'similarity_threshold'
@@ -349,6 +356,19 @@ SELECT name, concat({2}, r.oid, string_agg(concat_ws(' ', '', attnum, a.xmin), '
 FROM {relations} r LEFT JOIN pg_attribute a ON attrelid = r.oid AND attnum > 0 AND NOT attisdropped
 WHERE {is_streamed} AND name NOT IN (SELECT unnest({1}::text[])) GROUP BY name, r.oid
 
+--@ known_columns: PostgreSQL only, given names to omit. A word says that a range of a table's columns has the right values until it is rewritten.
+SELECT string_agg(format(' %s.%s.1.%s', oid, relfilenode, relnatts), '') FROM {relations} r WHERE {is_streamed} AND name <> ALL ({1}::text[])
+
+--@ add_known_columns: given such words. The subscription adds some too.
+UPDATE linera_migrate.state SET known_columns = concat(known_columns, {1})
+
+--@ with_known_columns: PostgreSQL only, given all words; the tables that have no other columns
+WITH known AS (SELECT w[1] AS relid, w[2] AS file, generate_series(w[3], w[4]) AS number
+    FROM unnest(string_to_array(ltrim({1}), ' ')) word, CAST(string_to_array(word, '.') AS bigint[]) w)
+SELECT name, '' FROM {relations} r JOIN pg_attribute ON attrelid = r.oid AND attnum > 0 AND NOT attisdropped
+    LEFT JOIN known ON relid = r.oid::bigint AND file = relfilenode::bigint AND number = attnum
+WHERE {is_streamed} GROUP BY name HAVING count(number) = count(*)
+
 --@ new_relations: their OIDs and names, given the replica's relation_names. A sequence that a column owns comes with that column.
 SELECT array_agg(oid), string_agg(name, ', ' ORDER BY name) FROM {relations} r
 WHERE relkind IN ('r', 'p', 'S', 'm') AND name NOT IN (SELECT unnest({1}::text[])) AND NOT (relkind = 'S' AND oid IN (
@@ -435,8 +455,11 @@ ALTER SUBSCRIPTION linera_migrate DISABLE
 --@ enable_until: LineraDB only
 ALTER SUBSCRIPTION linera_migrate SET (stop_lsn = {1}); {enable}
 
+--@ progress: the end of a query, LineraDB only
+FROM linera_catalog.subscriptions s WHERE name = 'linera_migrate' AND database_name = current_database()
+
 --@ stream: LineraDB only; the state, the error and the rows so far
-SELECT state, error, rows_written FROM linera_catalog.subscriptions WHERE name = 'linera_migrate' AND database_name = current_database()
+SELECT state, error, rows_written {progress}
 
 --@ postgresql_stream: a worker that fails repeatedly is always young
 SELECT CASE WHEN NOT subenabled THEN 'disabled' WHEN is_failing THEN 'retrying' WHEN began IS NOT NULL THEN 'streaming' ELSE 'starting' END,
@@ -451,7 +474,7 @@ SELECT CASE WHEN NOT subenabled THEN 'disabled' WHEN pid IS NOT NULL THEN 'strea
 FROM {subscription} s LEFT JOIN pg_stat_subscription ON subid = oid AND relid IS NULL
 
 --@ differences: LineraDB only; those that the subscription has last seen
-SELECT to_jsonb(s) ->> 'differences' FROM linera_catalog.subscriptions s WHERE name = 'linera_migrate' AND database_name = current_database()
+SELECT to_jsonb(s) ->> 'differences' {progress}
 
 --@ losses: given the differences and the stream's state; a text and a name. The first marker is written after the copy.
 SELECT format('table %s has not been copied', name), NULL FROM ({uncopied}) u
@@ -459,9 +482,12 @@ UNION ALL SELECT regexp_replace(line, '^only the publisher', 'only the primary')
     FROM regexp_split_to_table({1}, '\n') line WHERE line ~ '^(only the publisher has |table .* is not published$)'
 UNION ALL SELECT 'its large objects are as old as the last start or sync', 'large objects' WHERE EXISTS {large_objects}
 UNION ALL SELECT 'the first copy has not caught up', NULL WHERE NOT EXISTS (TABLE linera_migrate.marker)
-UNION ALL SELECT 'the stream has stopped, so many transactions may be missing', NULL WHERE {2} IN ('paused', 'disabled')
+UNION ALL {stopped_stream}
 UNION ALL SELECT line, substring(line FROM '^(?:differs|only at the \w+): (.*)')
     FROM linera_migrate.state s, regexp_split_to_table(to_jsonb(s) ->> 'differences', '\n') line WHERE line <> ''
+
+--@ stopped_stream: one of those
+SELECT 'the stream has stopped, so many transactions may be missing', NULL WHERE {2} IN ('paused', 'disabled')
 
 --@ has_stopped: LineraDB only
 SELECT state = 'disabled' FROM ({stream}) s
@@ -575,7 +601,7 @@ ORDER BY place
 BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SELECT FROM pg_catalog.pg_namespace LIMIT 1
 
 --@ replica_snapshot: the export keeps LineraDB from repeating the transaction with a later one
-{snapshot}; SELECT pg_catalog.pg_export_snapshot() FROM linera_migrate.marker
+{snapshot}; SELECT pg_catalog.pg_export_snapshot() FROM (SELECT count(*) FROM linera_migrate.marker) m
 
 --@ import_snapshot:
 BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SET TRANSACTION SNAPSHOT {1}
@@ -611,7 +637,7 @@ SELECT relfilenode <> pg_catalog.pg_relation_filenode(oid) FROM pg_catalog.pg_cl
 --@ begin_sample:
 SAVEPOINT sample; SET LOCAL statement_timeout = '1s'
 
---@ row_queries: given a relpersistence; for each such table, a query for the key and the hash of its rows; the key; and a query for the keys at both ends of the table
+--@ row_queries: given values of relpersistence; for each such table, a query for the key and the hash of its rows; the key; and a query for the keys at both ends of the table
 SELECT name, format('SELECT pg_catalog.left(%s, 500) AS key, pg_catalog.md5(pg_catalog.convert_to(ROW(%s)::text, %L)) AS hash FROM ONLY %s',
         format(CASE ({encoding}) WHEN 'UTF8' THEN 'ROW(%s)::text'
             ELSE $$pg_catalog.encode(pg_catalog.convert_to(ROW(%s)::text, 'SQL_ASCII'), 'escape')$$ END, coalesce(key, columns)),
@@ -623,9 +649,9 @@ FROM (SELECT name, string_agg(quote_ident(attname), ', ' ORDER BY attnum) AS col
         string_agg('%L', ', ') FILTER (WHERE place IS NOT NULL) AS literals,
         string_agg(quote_ident(attname), ', ' ORDER BY place) FILTER (WHERE place IS NOT NULL) AS ascending,
         string_agg(quote_ident(attname) || ' DESC', ', ' ORDER BY place) FILTER (WHERE place IS NOT NULL) AS descending
-    FROM {relations} r LEFT JOIN pg_attribute ON attrelid = r.oid AND attnum > 0 AND NOT attisdropped
+    FROM {all_relations} r LEFT JOIN pg_attribute ON attrelid = r.oid AND attnum > 0 AND NOT attisdropped
             AND (attgenerated = '' OR format('column %s.%I', name, attname) <> ALL ({choice}))
         LEFT JOIN (SELECT indrelid, indisprimary, indisreplident, k, place FROM pg_index, unnest(indkey) WITH ORDINALITY u (k, place)
             WHERE place <= indnkeyatts) i ON indrelid = r.oid AND k = attnum AND CASE relreplident WHEN 'i' THEN indisreplident ELSE indisprimary END
-    WHERE relkind = 'r' AND relpersistence = {1} GROUP BY name) t
+    WHERE relkind = 'r' AND strpos({1}, relpersistence::text) > 0 GROUP BY name) t
 ORDER BY name

@@ -271,6 +271,8 @@ status migration_sync(struct migration *m)
     cJSON_AddArrayToObject(m->report, "changes");
     TRY_RETURN(migration_open(m, true));
     TRY_RETURN(migration_need_stream(m));
+    if (m->follows_schema)
+        return standby_sync(m);
     if (m->is_dry_run)
         return synchronize(m);
     TRY_RETURN(migration_settle(m));

@@ -63,6 +63,31 @@ static status add_rows(struct migration_side *s, const char *const *step, cJSON 
     return STATUS_OK;
 }
 
+/* Omits a table if PostgreSQL has not rewritten it since its copy, and the subscription itself has
+ * added all newer columns. A cutover still compares it. */
+static status list_unexplained(struct migration *m, struct difference **out)
+{
+    struct named_texts known;
+
+    TRY_RETURN(migration_list_altered(m, out));
+    if (*out == NULL || m->primary->is_linera)
+        return STATUS_OK;
+    TRY_RETURN(RUN(m->replica, "from_state", "known_columns"));
+    TRY_RETURN(
+        side_read_texts(m->primary, STEP("with_known_columns", side_cell(m->replica, 0)), &known));
+    while (*out != NULL) {
+        size_t i = 0;
+
+        while (i < known.count && strcmp(known.items[i].name, (*out)->name) != 0)
+            i++;
+        if (i == known.count)
+            out = &(*out)->next;
+        else
+            *out = (*out)->next;
+    }
+    return STATUS_OK;
+}
+
 static status add_definitions(struct migration *m, cJSON *array)
 {
     struct difference *list;
@@ -70,7 +95,7 @@ static status add_definitions(struct migration *m, cJSON *array)
     TRY_RETURN(definitions_compare(m, &list));
     for (const struct difference *d = list; d != NULL; d = d->next)
         add_text(array, difference_text(m->arena, d));
-    TRY_RETURN(migration_list_altered(m, &list));
+    TRY_RETURN(list_unexplained(m, &list));
     for (const struct difference *d = list; d != NULL; d = d->next)
         add_text(array,
                  arena_printf(m->arena,
@@ -151,6 +176,10 @@ status migration_record_columns(struct migration *m, const char *copied)
     struct difference *list;
 
     TRY_RETURN(read_columns(m, copied, &list));
+    if (!m->source.is_linera && m->primary != &m->target) {
+        TRY_RETURN(RUN(&m->source, "known_columns", copied));
+        TRY_RETURN(RUN(&m->target, "add_known_columns", side_cell(&m->source, 0)));
+    }
     return differences_record(m, list);
 }
 

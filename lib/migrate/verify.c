@@ -53,7 +53,7 @@ static status open_snapshots(struct migration *m, uint64_t deadline_us, const PG
     TRY_RETURN(RUN(m->primary, "function_path"));
     const char *path = side_copy_cell(m->primary, 0);
 
-    TRY_RETURN(RUN(m->primary, "row_queries", "p"));
+    TRY_RETURN(RUN(m->primary, "row_queries", m->follows_schema ? "pu" : "p"));
     *tables = side_keep_result(m->primary);
     m->deadline_us = MIN(deadline_us, outer_us);
     status st = m->replica->is_linera ? snapshots_for_linera(m) : snapshots_for_postgresql(m);

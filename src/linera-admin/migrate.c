@@ -75,6 +75,7 @@ static status run(struct admin *a, status (*verb)(struct migration *), int *exit
                           .switch_command = text_of(a->values, "switch"),
                           .pg_dump = text_of(a->values, "pg_dump"),
                           .is_one_way = flag_of(a->values, "one_way"),
+                          .separates_schema = flag_of(a->values, "separate_schema"),
                           .skips_sample = flag_of(a->values, "no_compare"),
                           .is_dry_run = flag_of(a->values, "dry_run"),
                           .is_forced = flag_of(a->values, "force"),

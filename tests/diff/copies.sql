@@ -236,7 +236,6 @@ create temporary table brief (k int) on commit delete rows;
 select lo_from_bytea(<<7|4000000000>>, '?');
 do $$ begin execute format('alter large object %s owner to ann; grant select on large object %1$s to bob; comment on large object %1$s is ''large''',
     (select oid from pg_largeobject_metadata)); end $$;
--- migrate: select lo_unlink(oid) from pg_largeobject_metadata;
 
 -- vectors
 create extension vector schema @;

@@ -10,7 +10,7 @@ started() {
     SOURCE="$1 dbname=old"
     at "$SOURCE" "create table t (k serial primary key, v text); insert into t (v) values ('a'); grant select on t to clerk;
         create function tax() returns int return 16" "${@:2}"
-    migrate start
+    migrate start --separate-schema
 }
 
 @test "each later change of the source stops a cutover, also after another start, until it is repeated or accepted" {

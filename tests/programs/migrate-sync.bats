@@ -46,7 +46,7 @@ started() {
     at "$SOURCE" "create type mood as enum ('sad', 'happy'); create function tax(a int, b text default 'a,b') returns int return 16;
         create function gone(a int = 1) returns int return a; create view w as select k from t; create index by_n on word (n); create index on log (a);
         alter table log add check (a < tax(1)); create policy old on t using (true); alter default privileges grant select on tables to app"
-    migrate start
+    migrate start --separate-schema
 }
 
 @test "sync applies the schema changes of PostgreSQL without copying tables again" {
@@ -67,8 +67,7 @@ started() {
 }
 
 @test "sync applies those of another LineraDB cluster" {
-    start_node "$BATS_TEST_TMPDIR/primary"
-    shop "host=127.0.0.1 port=$SQL_PORT user=postgres"
+    linera_shop
     started
     changes_everything "$SOURCE" "$TARGET"
 }

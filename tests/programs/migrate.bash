@@ -8,7 +8,7 @@ setup() {
 
 migrate() { linera-admin migrate "$@" --source "$SOURCE" --target "$TARGET"; }
 reports() { [ "$(migrate status -F json | jq -r ".migration.$1")" = "$2" ]; }
-is_fenced() { refuses 'read-only during a migration' at "$1" 'begin read write; insert into t default values; commit'; }
+is_fenced() { refuses 'is read-only' at "$1" 'begin read write; insert into t default values; commit'; }
 
 # shop SERVER [DATABASE_OPTIONS]
 shop() {
@@ -22,6 +22,8 @@ shop() {
         create table word (k text primary key, n int); insert into word values ('a', 1), ('B', 1), ('c', 1)"
 }
 postgres_shop() { replicating_postgres && shop "$POSTGRES" "$@"; }
+# The same in a second cluster, whose process is NODE_PID.
+linera_shop() { start_node "$BATS_TEST_TMPDIR/blue" --subscribe-from 127.0.0.1 && shop "host=127.0.0.1 port=$SQL_PORT user=postgres" "$@"; }
 
 # open_transaction CONNECTION SQL: it stays open until end_transaction SQL.
 open_transaction() {

@@ -5,8 +5,8 @@ load common
 load migrate
 
 there_and_back() {
-    migrate check
-    migrate start
+    migrate check "$@"
+    migrate start "$@"
     is_fenced "$TARGET"
     answers "$TARGET" "select has_table_privilege('app', 't', 'insert'), relowner::regrole from pg_class where relname = 'log'" 't|app'
     at "$SOURCE" 'insert into t default values' "update word set n = 2; update word set k = 'd' where k = 'c'"
@@ -72,7 +72,7 @@ there_and_back() {
 
 @test "a database moves from LineraDB and back" {
     shop "$LINERA"
-    there_and_back
+    there_and_back --separate-schema
 }
 
 @test "roles of the dialect 17 gain nothing when a database of the dialect 15 moves" {
@@ -116,9 +116,9 @@ there_and_back() {
     migrate finish --yes
 }
 
-@test "a standby reports a new partition, is not promoted without it, and adopts it" {
-    postgres_shop
-    migrate start
+@test "a replica with a separate schema reports a new partition, is not promoted without it, and adopts it" {
+    linera_shop
+    migrate start --separate-schema
     at "$SOURCE" 'create table log2 partition of log for values in (2); alter table log2 replica identity full; insert into log values (2)'
     reports 'schema_differences[0]' 'only the source has relation public.log2'
     differences() { curl -s "$LINERA_HTTP/metrics" | grep -q "^linera_subscription_schema_differences.* $1$"; }
@@ -131,7 +131,7 @@ there_and_back() {
     until_true 60 differences 0
     at "$SOURCE" 'create table lost ()'
     await_answer 'select differences from linera_catalog.subscriptions' 'only the publisher has table public.lost'
-    stop_postgres
+    kill -KILL "$NODE_PID"
     run -0 migrate promote target --yes --force
     [[ $output == *'is incomplete'*public.lost* ]]
 }
@@ -145,10 +145,10 @@ there_and_back() {
     refuses 'large objects have not been copied' migrate promote target --yes
 }
 
-@test "a standby reports a table that was replaced or attached at the primary, and is not promoted without it" {
-    postgres_shop
+@test "a replica with a separate schema reports a table that was replaced or attached at the primary, and is not promoted without it" {
+    linera_shop
     at "$SOURCE" 'create table log2 (a int); alter table log2 replica identity full'
-    migrate start
+    migrate start --separate-schema
     at "$SOURCE" 'alter table log attach partition log2 for values in (2)' 'create table next (like word including all); drop table word' \
         'alter table next rename to word'
     reports 'schema_differences | join("; ")' \
@@ -156,7 +156,7 @@ there_and_back() {
     refuses 'public.log2 as a child' migrate cutover
     await_answer 'select differences from linera_catalog.subscriptions' \
         $'table public.word is not published\nonly the publisher has child public.log2 of public.log'
-    stop_postgres
+    kill -KILL "$NODE_PID"
     refuses 'public.word is not published; only the primary has child public.log2' migrate promote target --yes
 }
 
@@ -281,8 +281,8 @@ there_and_back() {
 }
 
 @test "cutover refuses new tables and columns until start has added them" {
-    postgres_shop
-    migrate start
+    linera_shop
+    migrate start --separate-schema
     change='create table u (k int primary key); alter table t add w int'
     at "$SOURCE" "$change" 'insert into u values (1); update t set w = 1'
     refuses 'only the source has column public.t.w' migrate cutover
