@@ -45,6 +45,17 @@ pauses() { until_true 60 answers "$GREEN" "select count(*) from linera_catalog.s
     agree 'table t; table log; table m; select lo_get(7)'
 }
 
+@test "a sequence that is used and dropped within one batch keeps its position for UNDROP" {
+    follow "$STANDBY" "$PRIMARY"
+    drained "$STANDBY" "$PRIMARY"
+    at "$STANDBY" 'alter subscription s disable'
+    at "$PRIMARY" 'insert into t (v) select g from generate_series(1, 100) g' 'drop table t'
+    at "$STANDBY" 'alter subscription s enable'
+    drained "$STANDBY" "$PRIMARY"
+    answers "$STANDBY" "select to_regclass('t')" ''
+    at "$STANDBY" 'alter subscription s disable; alter database shop standby false' 'undrop table t' 'insert into t default values'
+}
+
 @test "a standby refuses every change of what it follows, and allows its upkeep" {
     at "$PRIMARY" 'create materialized view m as select 1 as k; create unique index on m (k); select from lo_create(7); create role app;
         create view v as table t; create rule r as on update to v do instead delete from t'

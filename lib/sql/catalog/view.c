@@ -70,7 +70,7 @@ status catalog_view_open(struct catalog *c, struct txn *txn, uint32_t database_o
     v->database_oid = database_oid;
     v->dialect = DIALECT_COUNT;
     v->quotes_all = false;
-    v->heeds_standby = false;
+    v->heeds_standby = v->has_put_positions = false;
     v->changed_database = 0;
     v->role = &bootstrap_role;
     v->guards = NULL;

@@ -4,6 +4,7 @@
 #include "sql/catalog/internal.h"
 #include "sql/catalog/history/journal.h"
 #include "sql/catalog/history/purge.h"
+#include "sql/catalog/replication/standby.h"
 #include "sql/catalog/tenant.h"
 #include "sql/func/datetime/datetime.h"
 
@@ -280,7 +281,8 @@ static status add_position(const struct noting *n, const struct table_desc *sequ
     Linera__Journal__Position *m = ARENA_NEW(n->a, Linera__Journal__Position);
     struct sequence_position   p;
 
-    TRY_RETURN(sequence_ask_position(n->v->catalog, sequence, &p));
+    TRY_RETURN(n->v->has_put_positions ? standby_read_position(n->v, sequence, &p)
+                                       : sequence_ask_position(n->v->catalog, sequence, &p));
     linera__journal__position__init(m);
     m->oid = sequence->oid;
     m->last = p.last;

@@ -110,5 +110,28 @@ status standby_put_position(struct catalog_view *v, const struct table_desc *seq
 
     TRY_RETURN(foreign_decode_position(stored, &(struct sequence_position){0}));
     catalog_key_sequence(&key, sequence->storage_id);
+    v->has_put_positions = true;
     return txn_put(v->txn, buf_slice(&key), stored);
+}
+
+status standby_read_position(struct catalog_view *v, const struct table_desc *sequence,
+                             struct sequence_position *out)
+{
+    SCOPED(buf) struct buf end = {.heap = v->catalog->heap};
+    struct txn_cursor     *cursor;
+    slice                  key, stored;
+
+    catalog_key_sequence(&end, sequence->storage_id);
+    buf_put_u8(&end, 0);
+    struct txn_scan scan = {slice_make(end.data, end.size - 1), buf_slice(&end),
+                            .is_current = true};
+
+    *out = (struct sequence_position){.last = sequence->sequence.first};
+    TRY_RETURN(txn_scan_open(v->txn, &scan, &cursor));
+    status st = txn_cursor_next(cursor, &key, &stored);
+
+    if (st_ok(st))
+        st = foreign_decode_position(stored, out);
+    txn_cursor_close(cursor);
+    return st == STATUS_NO_DATA ? STATUS_OK : st;
 }

@@ -30,5 +30,8 @@ status standby_check_commit(struct catalog_view *v) MUST_CHECK;
 /* Give the sequence the position that the primary has stored. CORRUPT. */
 status MAY_YIELD standby_put_position(struct catalog_view *v, const struct table_desc *sequence,
                                       slice stored) MUST_CHECK;
+/* After that, read positions with this. The sequence's leaseholder would wait for the transaction. */
+status MAY_YIELD standby_read_position(struct catalog_view *v, const struct table_desc *sequence,
+                                       struct sequence_position *out) MUST_CHECK;
 
 #endif
