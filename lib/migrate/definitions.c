@@ -307,6 +307,23 @@ struct difference *difference_push(struct arena *a, struct difference *list, con
     return d;
 }
 
+void differences_remove(struct difference **list, const char *name)
+{
+    while (*list != NULL && strcmp((*list)->name, name) != 0)
+        list = &(*list)->next;
+    if (*list != NULL)
+        *list = (*list)->next;
+}
+
+void differences_keep_shared(struct difference **list)
+{
+    while (*list != NULL)
+        if ((*list)->source[0] == '\0' || (*list)->target[0] == '\0')
+            *list = (*list)->next;
+        else
+            list = &(*list)->next;
+}
+
 static const char *fingerprint(struct arena *a, const struct difference *d)
 {
     const char *const parts[] = {d->name, d->source, d->target};

@@ -165,6 +165,9 @@ const char        *difference_text(struct arena *a, const struct difference *d);
 void               differences_print(struct arena *a, const struct difference *list);
 /* Prepend an element that has only a name, which is copied. */
 struct difference *difference_push(struct arena *a, struct difference *list, const char *name);
+void               differences_remove(struct difference **list, const char *name);
+/* Remove the objects that one side lacks. */
+void               differences_keep_shared(struct difference **list);
 /* The record is at the target. */
 status differences_record(struct migration *m, const struct difference *list) MUST_CHECK;
 status differences_remove_recorded(struct migration *m, struct difference **list) MUST_CHECK;
@@ -264,6 +267,8 @@ status migration_note_equal(struct migration *m) MUST_CHECK;
 /* The tables whose columns have changed on either side since their rows were last known to be equal.
  * The stream does not carry the values that a schema change computes. Record a table when it is. */
 status migration_list_altered(struct migration *m, struct difference **out) MUST_CHECK;
+/* Only those that the replica has copied. The others are new. */
+status migration_list_comparable(struct migration *m, struct difference **out) MUST_CHECK;
 /* Record that the tables which the array `copied` does not name are about to be copied. */
 status migration_record_columns(struct migration *m, const char *copied) MUST_CHECK;
 status migration_compare_schemas(struct migration *m) MUST_CHECK;

@@ -47,6 +47,9 @@ SELECT
 --@ standby tables_left: the objects count as one until they exist
 SELECT greatest(tables - tables_copied, (applied_lsn IS NULL OR applied_lsn = '0/0')::int), greatest(tables, 1) {progress}
 
+--@ standby copies_left:
+{tables_left}
+
 --@ standby mark:
 SELECT pg_current_wal_lsn()
 

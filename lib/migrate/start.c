@@ -159,7 +159,10 @@ status migration_start(struct migration *m)
     TRY_RETURN(side_add_postponed(m->replica));
     TRY_RETURN(migration_complete_unstreamed(m));
     TRY_RETURN(migration_refresh_views(m));
-    TRY_RETURN(migration_copy_sequences(m));
+    st = migration_copy_sequences(m);
+    if (!has_state(st, "42P01")) /* that of a new table; a cutover or a promotion sets them all */
+        TRY_RETURN(st);
+    st_clear(st);
     TRY_RETURN(migration_compare_rows(m, false));
     if (!is_new)
         TRY_RETURN(report_differences(m));

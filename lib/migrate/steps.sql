@@ -351,22 +351,24 @@ SELECT object FROM (
         WHERE cardinality({choice}) = 0 OR ('pg_type'::regclass::oid, enumtypid) NOT IN {left_out}) o
 ORDER BY convert_to(object, 'UTF8')
 
---@ column_versions: given names to omit, and a prefix; for each table, a text that changes with any column, even if a conversion keeps its type
-SELECT name, concat({2}, r.oid, string_agg(concat_ws(' ', '', attnum, a.xmin), '' ORDER BY attnum))
-FROM {relations} r LEFT JOIN pg_attribute a ON attrelid = r.oid AND attnum > 0 AND NOT attisdropped
+--@ column_versions: given names to omit, and a prefix; for each table, a text that changes with any column, even if a conversion keeps its type,
+-- and if the table leaves the publication for a while
+SELECT name, concat({2}, r.oid, ' ' || min(member::bigint), string_agg(concat_ws(' ', '', attnum, a.xmin), '' ORDER BY attnum))
+FROM {relations} r LEFT JOIN {published} p ON prrelid = r.oid LEFT JOIN pg_attribute a ON attrelid = r.oid AND attnum > 0 AND NOT attisdropped
 WHERE {is_streamed} AND name NOT IN (SELECT unnest({1}::text[])) GROUP BY name, r.oid
 
---@ known_columns: PostgreSQL only, given names to omit. A word says that a range of a table's columns has the right values until it is rewritten.
-SELECT string_agg(format(' %s.%s.1.%s', oid, relfilenode, relnatts), '') FROM {relations} r WHERE {is_streamed} AND name <> ALL ({1}::text[])
+--@ known_columns: PostgreSQL only, given tables. A word says that a range of columns has the right values, until the table is rewritten or unpublished.
+SELECT string_agg(format(' %s.%s.1.%s', member, relfilenode, relnatts), '') FROM {relations} r JOIN {published} p ON prrelid = r.oid
+WHERE name = ANY ({1}::text[])
 
 --@ add_known_columns: given such words. The subscription adds some too.
 UPDATE linera_migrate.state SET known_columns = concat(known_columns, {1})
 
 --@ with_known_columns: PostgreSQL only, given all words; the tables that have no other columns
-WITH known AS (SELECT w[1] AS relid, w[2] AS file, generate_series(w[3], w[4]) AS number
+WITH known AS (SELECT w[1] AS id, w[2] AS file, generate_series(w[3], w[4]) AS number
     FROM unnest(string_to_array(ltrim({1}), ' ')) word, CAST(string_to_array(word, '.') AS bigint[]) w)
-SELECT name, '' FROM {relations} r JOIN pg_attribute ON attrelid = r.oid AND attnum > 0 AND NOT attisdropped
-    LEFT JOIN known ON relid = r.oid::bigint AND file = relfilenode::bigint AND number = attnum
+SELECT name FROM {relations} r JOIN pg_attribute ON attrelid = r.oid AND attnum > 0 AND NOT attisdropped
+    JOIN {published} p ON prrelid = r.oid LEFT JOIN known ON id = member::bigint AND file = relfilenode::bigint AND number = attnum
 WHERE {is_streamed} GROUP BY name HAVING count(number) = count(*)
 
 --@ new_relations: their OIDs and names, given the replica's relation_names. A sequence that a column owns comes with that column.
@@ -385,9 +387,14 @@ SELECT concat((SELECT string_agg(format('DROP TRIGGER IF EXISTS %I ON %s; ', tgn
 FROM {relations} r JOIN pg_inherits ON inhrelid = oid
 WHERE oid = ANY ({1}::oid[]) AND oid IN (SELECT inhrelid FROM pg_inherits WHERE inhparent <> ALL ({1}::oid[])) ORDER BY name, inhseqno
 
+--@ published: a subquery
+(SELECT m.oid AS member, prrelid FROM pg_publication_rel m JOIN pg_publication p ON p.oid = prpubid WHERE pubname = 'linera_migrate')
+
 --@ unpublished:
-SELECT name FROM {relations} r WHERE {is_streamed}
-    AND oid NOT IN (SELECT prrelid FROM pg_publication_rel JOIN pg_publication p ON p.oid = prpubid WHERE pubname = 'linera_migrate')
+SELECT name FROM {relations} r WHERE {is_streamed} AND oid NOT IN (SELECT prrelid FROM {published} p)
+
+--@ unpublished_names: as an array, or null
+SELECT array_agg(name) FROM ({unpublished}) u
 
 --@ unstreamed: given the replica's relation_names. The primary may have replaced such a table by another of the same name.
 SELECT format('table %s is not streamed', name) FROM ({unpublished}) u WHERE name IN (SELECT unnest({1}::text[])) ORDER BY 1
@@ -494,6 +501,10 @@ SELECT state = 'disabled' FROM ({stream}) s
 
 --@ tables_left:
 SELECT (SELECT count(*) FROM ({uncopied}) u), count(*) FROM {relations} r WHERE {is_streamed}
+
+--@ copies_left: the same for the subscription's tables. It may add others by itself.
+SELECT count(*) FILTER (WHERE srsubstate <> 'r'), count(*) FILTER (WHERE srrelid IN (SELECT oid FROM {relations} r))
+FROM pg_subscription_rel JOIN {subscription} s ON s.oid = srsubid
 
 --@ lag:
 SELECT greatest(pg_current_wal_lsn() - confirmed_flush_lsn, 0) FROM {slot} s

@@ -123,7 +123,7 @@ status migration_await_copy(struct migration *m)
     struct migration_side *s = m->replica;
 
     for (uint64_t shown_us = m->now_us();;) {
-        TRY_RETURN(RUN(s, "tables_left"));
+        TRY_RETURN(RUN(s, "copies_left"));
         long left = strtol(side_cell(s, 0), NULL, 10), all = strtol(side_cell(s, 1), NULL, 10);
 
         if (left == 0)

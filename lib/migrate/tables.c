@@ -11,10 +11,28 @@ status side_need_publishable(struct migration_side *s)
                        "a new table can also be left out with --exclude-table");
 }
 
+/* The new members are yet to be copied, or are those of the replica. So they do not count as altered. */
 status migration_publish(struct migration_side *s)
 {
+    struct migration  *m = s->migration;
+    struct difference *before, *after;
+
     TRY_RETURN(side_need_publishable(s));
-    return GENERATE(s, "publish");
+    TRY_RETURN(RUN(s, "unpublished_names"));
+    const char *names = side_copy_cell(s, 0);
+
+    if (names[0] == '\0')
+        return STATUS_OK;
+    TRY_RETURN(migration_list_altered(m, &before));
+    TRY_RETURN(GENERATE(s, "publish"));
+    TRY_RETURN(migration_list_altered(m, &after));
+    for (; before != NULL; before = before->next)
+        differences_remove(&after, before->name);
+    TRY_RETURN(differences_record(m, after));
+    if (s->is_linera || s != m->primary)
+        return STATUS_OK;
+    TRY_RETURN(RUN(s, "known_columns", names));
+    return RUN(m->replica, "add_known_columns", side_cell(s, 0));
 }
 
 /* ---- differences ---- */
@@ -63,29 +81,25 @@ static status add_rows(struct migration_side *s, const char *const *step, cJSON 
     return STATUS_OK;
 }
 
+/* The step returns names. */
+static status remove_named(struct migration_side *s, const char *const *step,
+                           struct difference **list)
+{
+    TRY_RETURN(side_run(s, step));
+    for (int i = 0; i < PQntuples(s->result); i++)
+        differences_remove(list, PQgetvalue(s->result, i, 0));
+    return STATUS_OK;
+}
+
 /* Omits a table if PostgreSQL has not rewritten it since its copy, and the subscription itself has
  * added all newer columns. A cutover still compares it. */
 static status list_unexplained(struct migration *m, struct difference **out)
 {
-    struct named_texts known;
-
     TRY_RETURN(migration_list_altered(m, out));
     if (*out == NULL || m->primary->is_linera)
         return STATUS_OK;
     TRY_RETURN(RUN(m->replica, "from_state", "known_columns"));
-    TRY_RETURN(
-        side_read_texts(m->primary, STEP("with_known_columns", side_cell(m->replica, 0)), &known));
-    while (*out != NULL) {
-        size_t i = 0;
-
-        while (i < known.count && strcmp(known.items[i].name, (*out)->name) != 0)
-            i++;
-        if (i == known.count)
-            out = &(*out)->next;
-        else
-            *out = (*out)->next;
-    }
-    return STATUS_OK;
+    return remove_named(m->primary, STEP("with_known_columns", side_cell(m->replica, 0)), out);
 }
 
 static status add_definitions(struct migration *m, cJSON *array)
@@ -171,15 +185,18 @@ status migration_list_altered(struct migration *m, struct difference **out)
     return differences_remove_recorded(m, out);
 }
 
+status migration_list_comparable(struct migration *m, struct difference **out)
+{
+    TRY_RETURN(migration_list_altered(m, out));
+    differences_keep_shared(out);
+    return remove_named(m->replica, STEP("uncopied"), out);
+}
+
 status migration_record_columns(struct migration *m, const char *copied)
 {
     struct difference *list;
 
     TRY_RETURN(read_columns(m, copied, &list));
-    if (!m->source.is_linera && m->primary != &m->target) {
-        TRY_RETURN(RUN(&m->source, "known_columns", copied));
-        TRY_RETURN(RUN(&m->target, "add_known_columns", side_cell(&m->source, 0)));
-    }
     return differences_record(m, list);
 }
 
@@ -230,11 +247,7 @@ static status record_spellings(struct migration *m, struct named_texts *of_prima
     TRY_RETURN(definitions_add(m->replica, side_copy_cell(m->replica, 0), &of_replica));
     list = m->primary == &m->source ? differences_between(m->arena, of_primary, &of_replica)
                                     : differences_between(m->arena, &of_replica, of_primary);
-    for (struct difference **at = &list; *at != NULL;)
-        if ((*at)->source[0] == '\0' || (*at)->target[0] == '\0')
-            *at = (*at)->next;
-        else
-            at = &(*at)->next;
+    differences_keep_shared(&list);
     return differences_record(m, list);
 }
 

@@ -354,7 +354,7 @@ status migration_compare_rows(struct migration *m, bool samples)
     const PGresult    *tables;
     struct difference *altered;
 
-    TRY_RETURN(migration_list_altered(m, &altered));
+    TRY_RETURN(migration_list_comparable(m, &altered));
     if (altered == NULL && !samples)
         return STATUS_OK;
     status st = open_snapshots(m, m->now_us() + SNAPSHOTS_US, &tables);

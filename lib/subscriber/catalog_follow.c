@@ -294,8 +294,19 @@ static status run_action(struct sql_context *c, struct arena *a, void *catalog_f
                                   action->kind == SUBSCRIBE ? &state : NULL, a);
 }
 
+static status read_details(struct catalog_follower *x, struct source *s,
+                           const struct action *action, const char *sql, struct source_rows *out)
+{
+    TRY_RETURN(source_query(
+        s, x->a,
+        arena_printf(x->a, "WITH given (relid, first) AS (VALUES (%u::oid, %s)),\n%s",
+                     oid_of(action->row), action->first != NULL ? action->first : "0", sql),
+        out));
+    return out->count > 0 ? STATUS_OK : source_unexpected('C');
+}
+
 /* Applications queue behind the statement, so it gives up soon. */
-static status publish(struct catalog_follower *x, const struct action *action)
+static status publish(struct catalog_follower *x, struct action *action)
 {
     struct source *s;
     status         st;
@@ -307,19 +318,11 @@ static status publish(struct catalog_follower *x, const struct action *action)
                                    "ALTER PUBLICATION linera_migrate ADD TABLE ONLY %s; COMMIT",
                                    action->row[AT_QUALIFIED]),
                       NULL);
+    action->versions.count = 0;
+    if (st_ok(st))
+        st = read_details(x, s, action, source_versions_sql, &action->versions);
     source_close(s);
     return st;
-}
-
-static status read_details(struct catalog_follower *x, const struct action *action, const char *sql,
-                           struct source_rows *out)
-{
-    TRY_RETURN(source_query(
-        x->source, x->a,
-        arena_printf(x->a, "WITH given (relid, first) AS (VALUES (%u::oid, %s)),\n%s",
-                     oid_of(action->row), action->first != NULL ? action->first : "0", sql),
-        out));
-    return out->count > 0 ? STATUS_OK : source_unexpected('C');
 }
 
 static status read_statements(struct catalog_follower *x, struct action *action)
@@ -327,11 +330,11 @@ static status read_statements(struct catalog_follower *x, struct action *action)
     action->statements.width = action->kind == CREATE ? 2 : 1;
     action->versions.width = 1;
     if (action->kind == CREATE)
-        return read_details(x, action, source_create_sql, &action->statements);
+        return read_details(x, x->source, action, source_create_sql, &action->statements);
     if (action->kind == ADD_COLUMNS)
-        TRY_RETURN(read_details(x, action, source_columns_sql, &action->statements));
+        TRY_RETURN(read_details(x, x->source, action, source_columns_sql, &action->statements));
     return action->kind <= SUBSCRIBE
-               ? read_details(x, action, source_versions_sql, &action->versions)
+               ? read_details(x, x->source, action, source_versions_sql, &action->versions)
                : STATUS_OK;
 }
 

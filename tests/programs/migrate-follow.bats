@@ -45,8 +45,9 @@ has_followed() {
 
 @test "added columns get the source's values, also if their defaults are dropped at once" {
     started
-    at "$SOURCE" "insert into t (v) values ('b')" 'alter table t add a int, add at timestamptz not null default now()' \
-        'alter table t add b int not null default 7; alter table t alter b drop default' 'insert into t (b) values (8)' \
+    at "$SOURCE" "insert into t (v) values ('b')" 'alter table t add at timestamptz not null default now()'
+    has_followed
+    at "$SOURCE" 'alter table t add b int not null default 7; alter table t alter b drop default' 'insert into t (b) values (8)' \
         "alter table log add c text default 'c'" 'insert into log values (12)'
     has_followed
     at "$SOURCE" 'alter table t alter b type int using b + 1'
@@ -62,5 +63,39 @@ has_followed() {
     at "$SOURCE" 'delete from keyless' 'drop table keyless' 'alter table t add r float8 default random()' 'insert into t default values'
     until_true 60 reports stream paused
     migrate sync
+    has_followed
+}
+
+is_not_compared() { reports error "the rows of table public.$1 have not been compared since its columns changed; run \"migrate sync\""; }
+
+@test "a name that passes to another new column between two polls is reported" {
+    started
+    for change in 'rename c to d' 'drop c'; do
+        at "$SOURCE" "alter table t add c text; update t set c = 'old'; alter table t $change; alter table t add c text"
+        until_true 60 is_not_compared t
+        refute migrate promote target --yes
+        at "$SOURCE" 'alter table t drop c, drop if exists d'
+        migrate sync
+    done
+}
+
+@test "a table that has left the publication for a while is reported, and compared in full" {
+    started
+    at "$SOURCE" "alter publication linera_migrate drop table t; update t set v = 'lost'; alter publication linera_migrate add table t"
+    is_not_compared t
+    migrate sync --no-compare
+    has_followed
+}
+
+@test "start ends although a table and a column are added during its copy" {
+    started
+    migrate finish --yes
+    at "$LINERA" 'drop database shop'
+    open_transaction "$SOURCE" 'insert into log values (11)' # the slot waits for it
+    migrate start --accept 'role app' 3>&- 8>&- &
+    start=$!
+    until_true 60 answers "$SOURCE" 'select count(*) from pg_replication_slots' 1
+    end_transaction 'create table u (k serial primary key); insert into u default values; commit; alter table t add c int; update t set c = 1'
+    wait "$start"
     has_followed
 }
