@@ -41,13 +41,6 @@ UNION ALL SELECT 'warning', 'subscription ' || subname, 'it is neither moved nor
     FROM pg_subscription WHERE subdbid = {this_database}
 ORDER BY 1, 2, 3
 
---@ firing_events: a subquery; the application's event triggers that this session cannot suspend
-(SELECT * FROM pg_event_trigger WHERE CASE WHEN NOT current_setting('is_superuser')::boolean THEN evtenabled IN ('O', 'A')
-    ELSE evtenabled IN ('A', 'R') AND NOT {can_skip_events} END AND evtfoid NOT IN (SELECT oid FROM pg_proc WHERE proowner IN {provider_roles}))
-
---@ own_events: their names
-SELECT string_agg(quote_ident(evtname), ', ' ORDER BY evtname) FROM {firing_events} e
-
 --@ postgresql_findings:
 SELECT 'error', object, message FROM (VALUES
     (current_setting('wal_level') <> 'logical', 'wal_level', 'set it to logical, and restart PostgreSQL'),

@@ -187,3 +187,20 @@ ORDER BY 1, 2, 3
 ALTER TABLE linera_migrate.state ADD IF NOT EXISTS known_columns text;
 CREATE OR REPLACE VIEW linera_migrate.relations AS SELECT c.oid {moving_relations};
 GRANT SELECT ON linera_migrate.relations TO PUBLIC
+
+-- Which event triggers fire for the migration's own statements.
+
+--@ can_skip_events: an expression. An event trigger that writes would fail at a fenced side, or make the two sides differ.
+EXISTS (SELECT FROM pg_settings WHERE name = 'event_triggers')
+
+--@ skip_events: for the session
+SELECT CASE WHEN {can_skip_events} THEN set_config('event_triggers', 'off', false)
+    WHEN EXISTS (TABLE pg_event_trigger) THEN set_config('session_replication_role', 'replica', false) END
+WHERE current_setting('is_superuser')::boolean
+
+--@ firing_events: a subquery; the application's event triggers that this session cannot suspend
+(SELECT * FROM pg_event_trigger WHERE CASE WHEN NOT current_setting('is_superuser')::boolean THEN evtenabled IN ('O', 'A')
+    ELSE evtenabled IN ('A', 'R') AND NOT {can_skip_events} END AND evtfoid NOT IN (SELECT oid FROM pg_proc WHERE proowner IN {provider_roles}))
+
+--@ own_events: their names
+SELECT string_agg(quote_ident(evtname), ', ' ORDER BY evtname) FROM {firing_events} e

@@ -30,9 +30,6 @@ FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE {is_user_schem
 --@ subscription: a subquery. Only a superuser can read all columns.
 (SELECT oid, subenabled FROM pg_subscription WHERE subname = 'linera_migrate' AND subdbid = {this_database})
 
---@ can_skip_events: an expression. An event trigger that writes would fail at a fenced side, or make the two sides differ.
-EXISTS (SELECT FROM pg_settings WHERE name = 'event_triggers')
-
 --@ process:
 SELECT pg_catalog.pg_backend_pid()
 
@@ -44,9 +41,7 @@ SET idle_in_transaction_session_timeout = 0; SET default_transaction_isolation =
 SET xmloption = content; SET row_security = off; SET array_nulls = on; SET transform_null_equals = off; SET default_transaction_deferrable = off;
 SET tcp_keepalives_idle = 15; SET tcp_keepalives_interval = 5; SET tcp_keepalives_count = 5;
 SELECT set_config(name, '0', false) FROM pg_settings WHERE name IN ('idle_session_timeout', 'transaction_timeout');
-SELECT CASE WHEN {can_skip_events} THEN set_config('event_triggers', 'off', false)
-    WHEN EXISTS (TABLE pg_event_trigger) THEN set_config('session_replication_role', 'replica', false) END
-WHERE current_setting('is_superuser')::boolean;
+{skip_events};
 SELECT {is_linera}, current_setting('is_superuser')::boolean
 
 --@ postgresql_session:
