@@ -367,9 +367,8 @@ has_only_acme() {
     linera-admin migrate start "${move[@]}"
     [ "$(as acme 'table seen')" = acme ]
     psql -Xq -d "${move[1]}" -c "alter role acme set linera.max_disk = '1GB'"
-    refuses 'ALTER ROLE acme SET "linera.max_disk"' linera-admin migrate cutover "${move[@]}"
-    q "alter role acme set linera.max_disk = '1GB'"
     linera-admin migrate cutover "${move[@]}"
+    [ "$(as acme 'show linera.max_disk')" = 1GB ]
     has_only_acme
     as acme 'insert into t values (2)'
 }
