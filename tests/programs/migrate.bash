@@ -22,8 +22,14 @@ shop() {
         create table word (k text primary key, n int); insert into word values ('a', 1), ('B', 1), ('c', 1)"
 }
 postgres_shop() { replicating_postgres && shop "$POSTGRES" "$@"; }
-# The same in a second cluster, whose process is NODE_PID.
-linera_shop() { start_node "$BATS_TEST_TMPDIR/blue" --subscribe-from 127.0.0.1 && shop "host=127.0.0.1 port=$SQL_PORT user=postgres" "$@"; }
+
+# The same in a second cluster, whose process is NODE_PID. `q` still asks the first.
+linera_shop() {
+    local port=$PGPORT
+    start_node "$BATS_TEST_TMPDIR/blue" --subscribe-from 127.0.0.1
+    PGPORT=$port
+    shop "host=127.0.0.1 port=$SQL_PORT user=postgres" "$@"
+}
 
 # open_transaction CONNECTION SQL: it stays open until end_transaction SQL.
 open_transaction() {
