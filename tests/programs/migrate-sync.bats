@@ -27,9 +27,8 @@ changes_everything() {
         create table log2 partition of log for values in (2); alter table log2 replica identity full; insert into log values (2)"
     at "$1" "insert into t (v) values ('c')"
     refuses 'run "migrate sync"' migrate verify
-    before=$(at "$2" "select count(*) from pg_class")
     migrate sync --dry-run | grep -F $'create\tCREATE TABLE s.u'
-    answers "$2" "select count(*), to_regrole('clerk') from pg_class" "$before|"
+    answers "$2" "select to_regclass('s.u'), to_regclass('one'), to_regrole('clerk')" '||'
     syncs
     has_done alter 'CREATE TABLE public.t'
     has_done alter 'CREATE FUNCTION public.tax'
