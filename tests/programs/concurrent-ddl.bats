@@ -265,3 +265,18 @@ conflict_across_swap() { # CONSTRAINT SQLSTATE
     say c "$DETACH concurrently"
     say c "select count(*) from pg_constraint where conrelid = 'p1'::regclass and contype = 'c'" 1
 }
+
+@test "a schema change that begins its transaction waits for a job, whichever way it finds the table" {
+    say a 'begin isolation level read committed; select count(*) from t' 100
+    send b 'reindex index concurrently by_v'
+    until_true 30 returns "select count(*) from pg_class where relname like 'by_v%ccnew'" 1
+    say c 'set statement_timeout = 200'
+    for change in 'reindex table t' 'reindex table concurrently t' 'reindex index t_u_key' 'cluster t using t_pkey' 'truncate t' \
+        'create index on t (u, v)' 'create index concurrently on t (u, v)' 'drop index by_v' 'drop index concurrently by_v' \
+        'alter index t_u_key rename to other' 'alter table t add foreign key (v) references t' 'alter table t alter v type bigint' \
+        'alter table t add w int' 'alter table t rename to other' 'create policy mine on t using (true)' 'drop table t'; do
+        say c "$change" 57014
+    done
+    say a commit
+    expect b ''
+}

@@ -448,7 +448,8 @@ static status find_scope(const struct ddl *d, const PgQuery__ReindexStmt *s,
         return STATUS_OK;
     case PG_QUERY__REINDEX_OBJECT_TYPE__REINDEX_OBJECT_TABLE:
         TRY_RETURN(ddl_schema_name(d, s->relation, &schema));
-        TRY_RETURN(catalog_table_by_name(d->v, schema, s->relation->relname, &out->table));
+        TRY_RETURN(
+            catalog_table_by_name_for_change(d->v, schema, s->relation->relname, &out->table));
         if (is_system_table(out->table) && access_is_superuser(d->v, d->c->user_oid))
             return STATUS_OK;
         return ddl_relation(d, s->relation, WANT_TABLE | WANT_MATERIALIZED, false, &out->table);
