@@ -45,6 +45,13 @@ pauses() { until_true 60 answers "$GREEN" "select count(*) from linera_catalog.s
     agree 'table t; table log; table m; select lo_get(7)'
 }
 
+@test "a sequence has its position as soon as it exists at the standby" {
+    at "$PRIMARY" 'insert into t (v) select g from generate_series(1, 20000) g'
+    follow "$STANDBY" "$PRIMARY"
+    until_true 60 answers "$STANDBY" "select count(*) from pg_sequences" 1
+    answers "$STANDBY" 'select last_value >= 20002 from t_k_seq' t
+}
+
 @test "a sequence that is used and dropped within one batch keeps its position for UNDROP" {
     follow "$STANDBY" "$PRIMARY"
     drained "$STANDBY" "$PRIMARY"

@@ -87,44 +87,7 @@ static status send_definition(const struct sender *x, slice key, slice stored)
 
 /* ---- the state at a position ---- */
 
-static status open_at(const struct background *node, const struct sql_context *c, uint64_t lsn,
-                      struct epoch **out)
-{
-    static const struct decoder_options options = {.is_standby = true};
-
-    return epoch_open_unlisted(node, c, &options, lsn_covers(lsn), out);
-}
-
-static status send_if_followed(void *sender, slice key, slice stored)
-{
-    const struct sender *x = sender;
-    bool                 follows;
-
-    TRY_RETURN(is_followed(x->e, key, stored, &follows));
-    return follows ? send_definition(x, key, stored) : STATUS_OK;
-}
-
-status standby_send_catalog(const struct background *node, const struct sql_context *c,
-                            uint64_t cluster, uint64_t lsn, standby_send_fn *send, void *arg)
-{
-    Linera__Replication__Start start = LINERA__REPLICATION__START__INIT;
-    standby_event              event = LINERA__REPLICATION__STANDBY_EVENT__INIT;
-    struct sender              x = {.send = send, .arg = arg};
-    status                     st = open_at(node, c, lsn, &x.e);
-
-    start.cluster = cluster;
-    start.database_oid = c->database_oid;
-    start.lsn = lsn;
-    event.start = &start;
-    if (st_ok(st))
-        st = scan(&x.e->c, x.e->c.txn,
-                  span_of_prefix(x.e->arena, foreign_descriptors_prefix(x.e->arena)),
-                  send_if_followed, &x);
-    if (st_ok(st))
-        st = send_event(&x, &event);
-    epoch_free(x.e);
-    return st;
-}
+static const struct decoder_options for_standby = {.is_standby = true};
 
 struct table_sender {
     struct collector rows;
@@ -173,7 +136,7 @@ status standby_send_table(const struct background *node, const struct sql_contex
                           uint32_t oid, standby_send_fn *send, void *arg)
 {
     struct epoch *e;
-    status        st = open_at(node, c, lsn, &e);
+    status        st = epoch_open_unlisted(node, c, &for_standby, lsn_covers(lsn), &e);
 
     if (st_ok(st))
         st = send_table(e, oid, send, arg);
@@ -236,11 +199,8 @@ static status collect_positions(struct positions *x, hlc_ts *since)
     if (hmap_count(&e->sequences) > 0 && *since < now) {
         TRY_RETURN(epoch_read_at(txns, e->c.account, *since != 0 ? *since : now, &reader));
         buf_init_in(&x->last_key, a);
-        reorder_set_part(x->sender.out, PART_SCHEMA,
-                         x->is_for_new ? AT_NEW_POSITIONS : AT_OLD_POSITIONS);
         st = *since != 0 ? txn_scan_versions(reader, &span, 1, now, send_newest_position, x)
                          : scan(&e->c, reader, span, send_position, x);
-        reorder_set_part(x->sender.out, PART_VERSIONS, 0);
         buf_deinit(&x->last_key);
         txn_free(reader);
         TRY_RETURN(st);
@@ -249,9 +209,54 @@ static status collect_positions(struct positions *x, hlc_ts *since)
     return STATUS_OK;
 }
 
+static status reorder_positions(struct positions *x, hlc_ts *since)
+{
+    reorder_set_part(x->sender.out, PART_SCHEMA,
+                     x->is_for_new ? AT_NEW_POSITIONS : AT_OLD_POSITIONS);
+    status st = collect_positions(x, since);
+
+    reorder_set_part(x->sender.out, PART_VERSIONS, 0);
+    return st;
+}
+
 status standby_collect_positions(struct reorder *r, struct epoch *e, hlc_ts ts, hlc_ts *since)
 {
-    return collect_positions(&(struct positions){.sender = {e, r, .ts = ts}}, since);
+    return reorder_positions(&(struct positions){.sender = {e, r, .ts = ts}}, since);
+}
+
+/* ---- the catalog ---- */
+
+static status send_if_followed(void *sender, slice key, slice stored)
+{
+    const struct sender *x = sender;
+    bool                 follows;
+
+    TRY_RETURN(is_followed(x->e, key, stored, &follows));
+    return follows ? send_definition(x, key, stored) : STATUS_OK;
+}
+
+status standby_send_catalog(const struct background *node, const struct sql_context *c,
+                            uint64_t cluster, uint64_t lsn, standby_send_fn *send, void *arg)
+{
+    Linera__Replication__Start start = LINERA__REPLICATION__START__INIT;
+    standby_event              event = LINERA__REPLICATION__STANDBY_EVENT__INIT;
+    struct sender              x = {.send = send, .arg = arg};
+    status                     st = epoch_open(node, c, &for_standby, NULL, lsn_covers(lsn), &x.e);
+
+    start.cluster = cluster;
+    start.database_oid = c->database_oid;
+    start.lsn = lsn;
+    event.start = &start;
+    if (st_ok(st))
+        st = scan(&x.e->c, x.e->c.txn,
+                  span_of_prefix(x.e->arena, foreign_descriptors_prefix(x.e->arena)),
+                  send_if_followed, &x);
+    if (st_ok(st))
+        st = collect_positions(&(struct positions){.sender = x}, &(hlc_ts){0});
+    if (st_ok(st))
+        st = send_event(&x, &event);
+    epoch_free(x.e);
+    return st;
 }
 
 /* ---- a schema change ---- */
@@ -323,7 +328,7 @@ status standby_collect_commit(struct reorder *r, struct epoch *e, struct txn *re
     TRY_RETURN(st);
     if (x.has_sequence)
         TRY_RETURN(
-            collect_positions(&(struct positions){x.sender, .is_for_new = true}, &(hlc_ts){0}));
+            reorder_positions(&(struct positions){x.sender, .is_for_new = true}, &(hlc_ts){0}));
     for (struct source_table *t = e->tables; t < e->tables + e->table_count; t++)
         if (!standby_keeps_storage(e, t->desc))
             TRY_RETURN(collect_storage(r, t));

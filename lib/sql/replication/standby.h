@@ -19,7 +19,8 @@ typedef status MAY_YIELD standby_send_fn(void *arg, slice bytes);
 
 /* These two read the state at `lsn`, which the caller keeps pinned. */
 
-/* An event for each followed descriptor, and then one with `start`. */
+/* An event for each followed descriptor and for the present position of each sequence, and then one
+ * with `start`. */
 status MAY_YIELD standby_send_catalog(const struct background *node, const struct sql_context *c,
                                       uint64_t cluster, uint64_t lsn, standby_send_fn *send,
                                       void *arg) MUST_CHECK;

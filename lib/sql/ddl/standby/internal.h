@@ -18,9 +18,10 @@ struct standby {
     struct arena       *arena; /* contains only the standby itself */
     struct heap        *heap;
     struct mem_account *account;
-    struct umap         objects; /* source_key() -> struct source_object * */
-    struct umap         ids;     /* reference_key() of a source id -> the local id */
-    struct umap         sources; /* the local OID of a table with rows -> the source's */
+    struct umap         objects;   /* source_key() -> struct source_object * */
+    struct umap         ids;       /* reference_key() of a source id -> the local id */
+    struct umap         sources;   /* the local OID of a table with rows -> the source's */
+    struct buf          positions; /* the catalog's events for sequences, sized */
     uint64_t            own_cluster, cluster;
     uint64_t            lsn; /* of the commit that is being applied */
     uint32_t            database_oid, operator_oid, stale_table;

@@ -99,6 +99,10 @@ static status create_all(struct standby_batch *b, const struct descriptor *all, 
         source_touch(b, all[i].kind, all[i].oid);
         b->changes[b->change_count - 1].before = (struct descriptor){0};
     }
+    for (slice rest = buf_slice(&b->s->positions), event; take_sized(&rest, &event);) {
+        TRY_RETURN(standby_take_event(b, b->s->lsn, event));
+        TRY_RETURN(sql_maybe_yield(b->d.c));
+    }
     return schema_apply(b);
 }
 

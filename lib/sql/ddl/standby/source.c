@@ -209,6 +209,7 @@ struct standby *standby_new(struct heap *heap, struct mem_account *account, uint
     umap_init(&s->objects, heap);
     umap_init(&s->ids, heap);
     umap_init(&s->sources, heap);
+    buf_init_in(&s->positions, a);
     return s;
 }
 
@@ -224,6 +225,7 @@ void standby_free(struct standby *s)
     umap_deinit(&s->objects);
     umap_deinit(&s->ids);
     umap_deinit(&s->sources);
+    buf_deinit(&s->positions);
     arena_free(s->arena);
 }
 
@@ -261,6 +263,10 @@ status standby_learn(struct standby *s, slice event, uint64_t *lsn)
         st = define_object(s, e->definition, &replaced);
         free_object(replaced);
         return st;
+    }
+    if (e->position != NULL) {
+        buf_put_sized(&s->positions, event);
+        return mem_account_check(s->account);
     }
     if (e->start == NULL || e->start->lsn == 0 ||
         source_lookup(s, OBJECT_DATABASE, e->start->database_oid).any == NULL)
