@@ -71,7 +71,9 @@ pauses() { until_true 60 answers "$GREEN" "select count(*) from linera_catalog.s
     for sql in 'insert into t values (9)' 'lock t; delete from t' 'set session_replication_role = replica; update t set v = 1' 'truncate t' \
         'update v set k = 1' 'copy t from stdin' "select nextval('t_k_seq')" 'create index on t (v)' 'create index concurrently on t (v)' 'create table u ()' \
         'drop schema public cascade' 'grant all on t to app' 'refresh materialized view concurrently m' 'select lo_unlink(7)' 'select lo_create(8)' \
-        'create schema linera_migrate; alter table t set schema linera_migrate' "create function f() returns int return 1"; do
+        'create schema linera_migrate; alter table t set schema linera_migrate' "create function f() returns int return 1" \
+        'alter role app login' 'create role other' 'alter database shop set work_mem = 99' 'revoke connect on database shop from public' \
+        'alter default privileges grant all on tables to app' 'grant set on parameter log_statement to app'; do
         refuses 'because it is a standby' at "$STANDBY" "$sql" </dev/null
     done
     at "$STANDBY" 'create temporary table x as table t; delete from x' 'analyze' 'reindex table t' 'reindex table concurrently m' \
@@ -82,7 +84,8 @@ pauses() { until_true 60 answers "$GREEN" "select count(*) from linera_catalog.s
     at "$STANDBY" 'alter subscription s disable' 'alter subscription s enable'
     at "$PRIMARY" 'delete from t where k = 1'
     agree 'table t'
-    refuses 'must be superuser' at "$STANDBY" 'alter database shop owner to app; set role app; alter database shop standby false'
+    at "$GREEN" 'alter database shop owner to app'
+    refuses 'must be superuser' at "$STANDBY" 'set role app; alter database shop standby false'
 }
 
 @test "PURGE at a standby erases a dropped column, and the rows of a keyless table still follow" {
@@ -120,7 +123,8 @@ pauses() { until_true 60 answers "$GREEN" "select count(*) from linera_catalog.s
     at "$PRIMARY" 'alter role app connection limit 3' 'create role clerk; grant all on t to clerk'
     pauses 'role "clerk" exists here'
     answers "$STANDBY" "select rolcreatedb, rolconnlimit, has_table_privilege('clerk', 't', 'select') from pg_roles where rolname = 'app'" 't|3|f'
-    at "$STANDBY" 'drop role clerk' 'alter subscription s enable'
+    at "$GREEN" 'drop role clerk'
+    at "$STANDBY" 'alter subscription s enable'
     agree "select rolcanlogin, has_table_privilege('clerk', 't', 'select') from pg_roles where rolname = 'clerk'"
 }
 
@@ -140,6 +144,45 @@ pauses() { until_true 60 answers "$GREEN" "select count(*) from linera_catalog.s
     agree 'select rolname, rolcanlogin, rolcreatedb from pg_roles order by 1'
 }
 
+@test "a dropped role stays if a database needs it that is no standby" {
+    at "$BLUE" 'create user app'
+    follow "$STANDBY" "$PRIMARY"
+    drained "$STANDBY" "$PRIMARY"
+    at "$GREEN" 'alter table other owner to app'
+    at "$BLUE" 'drop user app'
+    drained "$STANDBY" "$PRIMARY"
+    answers "$GREEN user=app" 'select count(*) from other' 0
+}
+
+@test "privileges on parameters follow, and settings for all roles do in the standby's database" {
+    at "$BLUE" 'create user app; create user web' "alter role all set timezone = 'Europe/Berlin'; alter role all set work_mem = '7MB'"
+    follow "$STANDBY" "$PRIMARY"
+    drained "$STANDBY" "$PRIMARY"
+    at "$BLUE" 'grant set on parameter session_replication_role to app, web' 'grant set on parameter log_statement to public' \
+        'revoke set on parameter session_replication_role from app' "alter role all set timezone = 'Asia/Tokyo'" \
+        "alter database shop set work_mem = '8MB'" "alter role all set work_mem = '9MB'" "alter role all set lock_timeout = '1h'"
+    state="select parname, paracl from pg_parameter_acl order by 1; show timezone; show work_mem; show lock_timeout"
+    agree "$state"
+    answers "$GREEN" 'show lock_timeout' 0
+    at "$BLUE" 'alter database shop reset all' 'alter role all reset timezone' 'revoke all on parameter log_statement from public' \
+        'drop owned by web; drop user web'
+    agree "$state"
+}
+
+@test "the standby of a tenant's database leaves the roles of other tenants alone" {
+    at "$BLUE" "create user shop; alter user shop set linera.tenant = shop; alter database shop owner to shop;
+        create user moved; create user zed password 'secret'; alter user zed set linera.tenant = zed"
+    follow "$STANDBY" "$PRIMARY"
+    drained "$STANDBY" "$PRIMARY"
+    at "$GREEN" 'alter user moved set linera.tenant = moved'
+    at "$BLUE" 'alter user moved set linera.tenant = moved' 'drop user moved' "create user reports password 'secret'" \
+        'alter user reports set linera.tenant = zed' 'create user clerk' 'alter user clerk set linera.tenant = shop'
+    at "$PRIMARY" 'grant select on t to zed'
+    drained "$STANDBY" "$PRIMARY"
+    answers "$GREEN" "select string_agg(concat(rolname, ':', rolcanlogin, rolpassword), ' ' order by rolname)
+        from pg_authid where rolname !~ '^(pg_|postgres)'" 'clerk:t moved:t shop:t zed:f'
+}
+
 @test "a change of a role does not return from a cluster that follows in the other direction" {
     at "$BLUE" 'create database back'
     at "$GREEN" 'create database back'
@@ -150,7 +193,8 @@ pauses() { until_true 60 answers "$GREEN" "select count(*) from linera_catalog.s
     at "$BLUE" 'create role app' 'alter role app login'
     drained "$STANDBY" "$PRIMARY"
     at "$STANDBY" 'alter subscription s disable'
-    at "$BLUE dbname=back" 'alter role app createdb' 'drop role app' 'alter subscription back enable'
+    at "$BLUE" 'alter role app createdb' 'drop role app'
+    at "$BLUE dbname=back" 'alter subscription back enable'
     drained "$BLUE dbname=back" "$GREEN dbname=back"
     answers "$BLUE" "select count(*) from pg_roles where rolname = 'app'" 0
 }

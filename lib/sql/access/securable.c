@@ -61,7 +61,7 @@ bool acl_target_equal(const struct acl_target *x, const struct acl_target *y)
            (x->kind != ACL_ON_PARAMETER || strcmp(x->name, y->name) == 0);
 }
 
-static const struct acl *find_entry(const struct acl_entries *list, const struct acl_target *t)
+const struct acl *acl_entries_find(const struct acl_entries *list, const struct acl_target *t)
 {
     for (size_t i = 0; i < list->count; i++)
         if (acl_target_equal(&list->items[i].target, t))
@@ -74,8 +74,8 @@ const struct acl *acl_entry_find(const struct catalog_view *v, const struct acl_
     const struct database_desc *database = catalog_own_database(v);
 
     if (acl_target_is_global(t))
-        return find_entry(&catalog_peek_role(v, OID_ROLE_BOOTSTRAP)->entries, t);
-    return database != NULL ? find_entry(&database->entries, t) : NULL;
+        return acl_entries_find(&catalog_peek_role(v, OID_ROLE_BOOTSTRAP)->entries, t);
+    return database != NULL ? acl_entries_find(&database->entries, t) : NULL;
 }
 
 /* ---- finding: each leaves the name NULL when there is no such object ---- */

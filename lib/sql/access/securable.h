@@ -50,5 +50,6 @@ struct acl_target language_owner_target(uint32_t language);
 uint32_t          language_owner(struct acl_entries entries, uint32_t language);
 /* The ACL in the target's entry; NULL if it has no entry. */
 const struct acl *acl_entry_find(const struct catalog_view *v, const struct acl_target *t);
+const struct acl *acl_entries_find(const struct acl_entries *list, const struct acl_target *t);
 
 #endif

@@ -91,10 +91,17 @@ static const char *command_of(const struct ddl_result *r)
     return r->has_rows ? "CREATE ... AS SELECT" : r->tag;
 }
 
+static bool sets_only_standby(const PgQuery__Node *node)
+{
+    return node->node_case == PG_QUERY__NODE__NODE_ALTER_DATABASE_STMT &&
+           node->alter_database_stmt->n_options == 1 &&
+           ddl_equal(node->alter_database_stmt->options[0]->def_elem->defname, "standby");
+}
+
 /* It changes neither a definition nor a row, so a standby allows it. */
 static bool is_upkeep(const PgQuery__Node *node)
 {
-    return node->node_case == PG_QUERY__NODE__NODE_REINDEX_STMT ||
+    return node->node_case == PG_QUERY__NODE__NODE_REINDEX_STMT || sets_only_standby(node) ||
            (node->node_case == PG_QUERY__NODE__NODE_ALTER_TABLE_STMT &&
             own_syntax_is(node, OWN_PURGE) && node->alter_table_stmt->n_cmds == 0);
 }

@@ -60,14 +60,17 @@ status standby_check_write(const struct catalog_view *v, const struct table_desc
                                                                               : STATUS_OK;
 }
 
-/* Roles belong to the cluster, and the database's descriptor has the fence itself. */
 status standby_check_change(struct catalog_view *v, const struct object *o)
 {
-    if (!v->heeds_standby || o == NULL || o->kind == OBJECT_ROLE || o->kind == OBJECT_DATABASE ||
-        !standby_follows(v, descriptor_of(o)))
+    if (!v->heeds_standby || o == NULL || !standby_follows(v, descriptor_of(o)))
         return STATUS_OK;
     v->changed_database = v->database_oid;
-    return check_fence(v);
+    status st = check_fence(v);
+
+    return !st_ok(st) && (o->kind == OBJECT_ROLE || o->kind == OBJECT_DATABASE)
+               ? status_hint(st, "Connect to the primary. To change only this cluster, connect to "
+                                 "another of its databases.")
+               : st;
 }
 
 /* A job would go on changing its table behind the fence. */

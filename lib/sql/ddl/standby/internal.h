@@ -104,7 +104,27 @@ status MAY_YIELD roles_pair(struct standby_batch *b, bool creates) MUST_CHECK;
 /* Create the roles that the source descriptor names, and that are missing. */
 status MAY_YIELD roles_provide(struct standby_batch *b, struct descriptor d) MUST_CHECK;
 status MAY_YIELD role_follow(struct standby_batch *b, const struct source_change *c) MUST_CHECK;
-status MAY_YIELD database_follow(struct standby_batch *b, const struct source_change *c) MUST_CHECK;
+/* 0: it is not paired. */
+uint32_t         translate_role(struct standby_batch *b, uint32_t source_oid);
+
+/* ---- properties.c ---- */
+
+static inline bool texts_differ(const char *x, const char *y)
+{
+    return x == NULL || y == NULL ? x != y : !ddl_equal(x, y);
+}
+
+/* These use `local`, `before` and `after`. */
+#define FOLLOW(field) (local.field = before->field != after->field ? after->field : local.field)
+#define FOLLOW_TEXT(field)                                                                         \
+    (local.field = texts_differ(before->field, after->field) ? after->field : local.field)
+
+/* Apply the changes of the source's settings for the database `from` to those for `to`. */
+void             follow_settings(struct arena *a, struct stored_settings *local,
+                                 const struct stored_settings *before, const struct stored_settings *after,
+                                 uint32_t from, uint32_t to);
+/* Does nothing unless the batch has changed the database or the bootstrap role. */
+status MAY_YIELD database_follow(struct standby_batch *b) MUST_CHECK;
 
 /* ---- rows.c ---- */
 

@@ -5,10 +5,10 @@
  * - Only the fields that a commit has changed are applied.
  * - A role records the position and the origin of the last such change. An older one is skipped, and
  *   so is one that returns to the cluster that has made it.
- *
- * The database's own descriptor follows field by field too. */
+ * - The standby of a tenant's database leaves the roles of other tenants alone. */
 #include "sql/access/access.h"
 #include "sql/access/acl.h"
+#include "sql/access/dependency.h"
 #include "sql/access/securable.h"
 #include "sql/catalog/history/foreign.h"
 #include "sql/catalog/tenant.h"
@@ -16,54 +16,6 @@
 #include "sql/ddl/standby/internal.h"
 
 static const struct role_desc no_role;
-
-static bool texts_differ(const char *x, const char *y)
-{
-    return x == NULL || y == NULL ? x != y : !ddl_equal(x, y);
-}
-
-/* These use `local`, `before` and `after`. */
-#define FOLLOW(field) (local.field = before->field != after->field ? after->field : local.field)
-#define FOLLOW_TEXT(field)                                                                         \
-    (local.field = texts_differ(before->field, after->field) ? after->field : local.field)
-
-/* ---- settings ---- */
-
-static void set_setting(struct arena *a, struct stored_settings *all, struct stored_setting s)
-{
-    struct stored_setting *items = ARENA_ARRAY(a, struct stored_setting, all->count + 1);
-    size_t                 count = 0;
-
-    for (const struct stored_setting *x = all->items; x < all->items + all->count; x++) {
-        if (x->database_oid != s.database_oid || !ddl_equal(x->name, s.name)) {
-            items[count++] = *x;
-        } else if (s.value != NULL) {
-            items[count++] = s;
-            s.value = NULL;
-        }
-    }
-    if (s.value != NULL)
-        items[count++] = s;
-    *all = (struct stored_settings){count, items};
-}
-
-/* Apply the changes of the source's settings for the database `from` to those for `to`. */
-static void follow_settings(struct arena *a, struct stored_settings *local,
-                            const struct stored_settings *before,
-                            const struct stored_settings *after, uint32_t from, uint32_t to)
-{
-    const struct stored_settings *both[] = {before, after};
-
-    for (size_t side = 0; side < ARRAY_LEN(both); side++) {
-        for (size_t i = 0; i < both[side]->count; i++) {
-            const char *name = both[side]->items[i].name;
-            const char *value = stored_setting_find(after, from, name, NULL);
-
-            if (texts_differ(stored_setting_find(before, from, name, NULL), value))
-                set_setting(a, local, (struct stored_setting){to, name, value});
-        }
-    }
-}
 
 /* ---- pairing ---- */
 
@@ -119,7 +71,8 @@ static bool is_of_other_tenant(const struct standby *s, const struct role_desc *
         source_lookup(s, OBJECT_DATABASE, s->database_oid).database;
     const char *own = role_tenant(source_lookup(s, OBJECT_ROLE, database->owner_oid).role);
 
-    return own != NULL && role_tenant(r) != NULL && !role_is_in_tenant(r, own);
+    return own != NULL && role_tenant(r) != NULL && !role_is_in_tenant(r, own) &&
+           (r->tenant_oid == 0 || r->tenant_oid != database->tenant_oid); /* it may be renamed */
 }
 
 /* ---- changes ---- */
@@ -199,7 +152,7 @@ static bool has_membership(const struct role_desc *r, const struct membership *m
     return false;
 }
 
-static uint32_t translate_role(struct standby_batch *b, uint32_t source_oid)
+uint32_t translate_role(struct standby_batch *b, uint32_t source_oid)
 {
     return role_is_predefined(source_oid) ? source_oid : local_id(b->s, REFERENCE_ROLE, source_oid);
 }
@@ -310,8 +263,10 @@ static status change_role(struct standby_batch *b, uint32_t oid, const struct ro
     return is_unchanged(b, &local) ? STATUS_OK : catalog_put_role(b->d.v, &local);
 }
 
+/* A role of another tenant only stands for its name. */
 static status create_role(struct standby_batch *b, const struct role_desc *source)
 {
+    struct role_desc bare = {.name = source->name};
     struct role_desc role = {.name = source->name,
                              .lineage = lineage_of(b->s->cluster, source),
                              .followed_lsn = b->s->lsn,
@@ -322,7 +277,8 @@ static status create_role(struct standby_batch *b, const struct role_desc *sourc
     TRY_RETURN(take_name(b, &role));
     pair_id(b->s, REFERENCE_ROLE, source->oid, role.oid);
     TRY_RETURN(catalog_put_role(b->d.v, &role));
-    return change_role(b, role.oid, &(struct role_desc){.name = source->name}, source, true);
+    return is_of_other_tenant(b->s, source) ? STATUS_OK
+                                            : change_role(b, role.oid, &bare, source, true);
 }
 
 static status provide_role(struct standby_batch *b, uint32_t source_oid)
@@ -352,11 +308,31 @@ status roles_provide(struct standby_batch *b, struct descriptor d)
     return STATUS_OK;
 }
 
-/* Objects of another database may still need the role, if its standby is behind. That one drops it
- * then. Meanwhile the role has no login, no members, and a name that is not in the way. */
+/* For example one whose migration has ended. */
+static status serves_own_database(struct standby_batch *b, uint32_t oid, bool *out)
+{
+    struct role_dependencies list = {0};
+
+    *out = false;
+    catalog_view_see_all(b->d.v, true);
+    status st = role_dependencies(b->d.v, b->d.a, oid, &list);
+
+    for (const struct role_dependency *x = list.items; x < list.items + list.count; x++) {
+        const struct database_desc *database = catalog_peek_database(
+            b->d.v, x->target.kind == ACL_ON_DATABASE ? x->target.oid : x->database_oid);
+
+        *out |= database != NULL && !database->is_standby;
+    }
+    catalog_view_see_all(b->d.v, false);
+    return st;
+}
+
+/* The role stays if a database needs it that is no standby. One that is, and is behind, drops it
+ * later. Meanwhile the role has no login, no members, and a name that is not in the way. */
 static status drop_role(struct standby_batch *b, uint32_t oid)
 {
     struct role_desc local;
+    bool             stays;
     status           st;
 
     if (must_keep_access(b, oid))
@@ -366,6 +342,9 @@ static status drop_role(struct standby_batch *b, uint32_t oid)
     if (status_code(st) != ST_DEPENDENT_OBJECTS)
         return st;
     st_clear(st);
+    TRY_RETURN(serves_own_database(b, oid, &stays));
+    if (stays)
+        return STATUS_OK;
     TRY_RETURN(membership_forget(&b->d, oid));
     local.can_login = false;
     local.followed_lsn = MAX(local.followed_lsn, b->s->lsn);
@@ -375,14 +354,108 @@ static status drop_role(struct standby_batch *b, uint32_t oid)
     return catalog_put_role(b->d.v, &local);
 }
 
+/* ---- privileges on parameters and tablespaces, which the bootstrap role stores ---- */
+
+static uint32_t privileges_of(const struct acl_entries *entries, const struct acl_target *target,
+                              uint32_t grantee)
+{
+    const struct acl *acl = acl_entries_find(entries, target);
+    uint32_t          privileges = 0;
+
+    for (size_t i = 0; i < acl_count(acl); i++)
+        if (acl->items[i].grantee == grantee)
+            privileges |= acl->items[i].privileges;
+    return privileges;
+}
+
+static status set_privileges(struct standby_batch *b, struct acl_target target, uint32_t grantee,
+                             uint32_t privileges)
+{
+    struct acl_batch  batch = {0};
+    struct securable  s;
+    const struct acl *acl;
+
+    if (!securable_find(b->d.v, target, &s))
+        return STATUS_OK;
+    acl = s.acl != NULL ? s.acl : acl_default(b->d.a, target.kind, s.owner);
+    for (const struct acl_item *x = acl->items, *end = x + acl->count; x < end; x++)
+        if (x->grantee == grantee)
+            acl = acl_remove(b->d.a, acl, *x);
+    if (privileges != 0)
+        acl = acl_add(b->d.a, acl, (struct acl_item){grantee, s.owner, privileges});
+    acl_batch_add(&b->d, &batch, &s, acl);
+    return acl_batch_write(&b->d, &batch);
+}
+
+static status follow_entry(struct standby_batch *b, const struct source_change *c,
+                           const struct acl_entry *e)
+{
+    for (const struct acl_item *x = e->acl->items; x < e->acl->items + e->acl->count; x++) {
+        const struct role_desc *source = source_lookup(b->s, OBJECT_ROLE, x->grantee).role;
+        uint32_t now = privileges_of(&c->after.role->entries, &e->target, x->grantee);
+
+        if (now == privileges_of(&c->before.role->entries, &e->target, x->grantee) ||
+            x->grantee == OID_ROLE_BOOTSTRAP || is_of_other_tenant(b->s, source))
+            continue;
+        if (now != 0)
+            TRY_RETURN(provide_role(b, x->grantee));
+        if (x->grantee == 0 || translate_role(b, x->grantee) != 0)
+            TRY_RETURN(set_privileges(b, e->target, translate_role(b, x->grantee), now));
+    }
+    return STATUS_OK;
+}
+
+static status follow_entries(struct standby_batch *b, const struct source_change *c)
+{
+    const struct acl_entries *both[] = {&c->before.role->entries, &c->after.role->entries};
+    struct role_desc          old, local;
+
+    TRY_RETURN(lock_role(b, OID_ROLE_BOOTSTRAP, false, &old));
+    size_t mark = catalog_change_mark(b->d.v);
+
+    for (size_t side = 0; side < ARRAY_LEN(both) && b->s->lsn >= old.followed_lsn; side++)
+        for (size_t i = 0; i < both[side]->count; i++)
+            TRY_RETURN(follow_entry(b, c, &both[side]->items[i]));
+    if (catalog_change_mark(b->d.v) == mark)
+        return STATUS_OK;
+    TRY_RETURN(lock_role(b, OID_ROLE_BOOTSTRAP, false, &local));
+    local.followed_lsn = b->s->lsn;
+    local.followed_cluster = b->s->cluster;
+    return catalog_put_role(b->d.v, &local);
+}
+
+/* ---- a commit's change of a role ---- */
+
+/* A role is created before it joins its tenant, so it may have been copied. The copy is removed,
+ * unless something uses it, or that tenant is here too. */
+static status leave_to_tenant(struct standby_batch *b, uint32_t oid, const struct role_desc *source)
+{
+    const struct role_desc *owner = source_lookup(b->s, OBJECT_ROLE, source->tenant_oid).role;
+    uint32_t                owner_oid = 0;
+    struct role_desc        local;
+
+    if (owner != NULL && owner != source)
+        TRY_RETURN(find_role(b, owner, &owner_oid));
+    if (owner_oid != 0 || source->lineage != 0 || must_keep_access(b, oid))
+        return STATUS_OK;
+    TRY_RETURN(lock_role(b, oid, true, &local));
+    status st = role_tenant(&local) == NULL ? role_remove(&b->d, &local) : STATUS_OK;
+
+    if (status_code(st) != ST_DEPENDENT_OBJECTS)
+        return st;
+    st_clear(st);
+    return STATUS_OK;
+}
+
 status role_follow(struct standby_batch *b, const struct source_change *c)
 {
     const struct standby   *s = b->s;
     const struct role_desc *before = c->before.role, *after = c->after.role;
     bool                    is_own = s->cluster == s->own_cluster;
+    bool                    was_followed = before != NULL && !is_of_other_tenant(s, before);
     uint32_t                oid;
 
-    if (before == NULL && after == NULL)
+    if (!was_followed && (after == NULL || is_of_other_tenant(s, after)))
         return STATUS_OK;
     TRY_RETURN(list_lineages(b));
     TRY_RETURN(find_role(b, after != NULL ? after : before, &oid));
@@ -390,12 +463,17 @@ status role_follow(struct standby_batch *b, const struct source_change *c)
         return oid == 0 || is_own ? STATUS_OK : drop_role(b, oid);
     is_own |= after->followed_cluster == s->own_cluster &&
               (before == NULL || after->followed_lsn != before->followed_lsn);
+    if (is_of_other_tenant(s, after))
+        return oid == 0 || is_own ? STATUS_OK : leave_to_tenant(b, oid, after);
+    if (c->oid == OID_ROLE_BOOTSTRAP && before != NULL && !is_own)
+        TRY_RETURN(follow_entries(b, c));
     if (oid != 0)
         return change_role(b, oid, before != NULL ? before : &no_role, after,
                            before != NULL && !is_own);
-    return before == NULL && !is_own && !is_of_other_tenant(s, after) ? create_role(b, after)
-                                                                      : STATUS_OK;
+    return !was_followed && !is_own ? create_role(b, after) : STATUS_OK;
 }
+
+/* ---- the start ---- */
 
 /* A tenant can create a role of any free name. */
 static uint32_t find_by_name(const struct standby_batch *b, const struct role_desc *source)
@@ -450,53 +528,4 @@ status roles_pair(struct standby_batch *b, bool creates)
         if (d->kind == OBJECT_ROLE && !is_of_other_tenant(b->s, d->role))
             TRY_RETURN(provide_role(b, d->oid));
     return STATUS_OK;
-}
-
-/* ---- the database ---- */
-
-/* Built-in objects belong to each cluster's bootstrap role. */
-static struct acl_entries with_own_bootstrap(struct standby_batch *b, struct acl_entries entries)
-{
-    struct acl_entry *items = ARENA_ARRAY(b->d.a, struct acl_entry, entries.count + 1);
-    uint32_t          theirs = translate_role(b, OID_ROLE_BOOTSTRAP);
-
-    for (size_t i = 0; i < entries.count; i++) {
-        items[i] = entries.items[i];
-        if (items[i].target.creator == 0 && items[i].acl != NULL && theirs != 0 &&
-            theirs != OID_ROLE_BOOTSTRAP)
-            items[i].acl = acl_replace_role(b->d.a, items[i].acl, theirs, OID_ROLE_BOOTSTRAP);
-    }
-    return (struct acl_entries){entries.count, items};
-}
-
-status database_follow(struct standby_batch *b, const struct source_change *c)
-{
-    const struct database_desc  none = {0}, *after = c->after.database;
-    const struct database_desc *before = c->before.any != NULL ? c->before.database : &none;
-    uint32_t                    oid = b->d.c->database_oid;
-    struct descriptor           translated, now;
-    struct database_desc        local;
-
-    TRY_RETURN(source_translate(b->s, b->d.a, c->after, &translated));
-    TRY_RETURN(catalog_lock_for_update(b->d.v, OBJECT_DATABASE, oid));
-    if ((now = catalog_peek(b->d.v, OBJECT_DATABASE, oid)).any == NULL)
-        return status_new(ST_UNDEFINED_DATABASE, "database %u does not exist", oid);
-    local = *now.database;
-    local.owner_oid = translated.database->owner_oid;
-    local.acl = translated.database->acl;
-    local.entries = with_own_bootstrap(b, translated.database->entries);
-    local.dialect = after->dialect;
-    local.newest_dialect = MAX(local.newest_dialect, after->newest_dialect);
-    FOLLOW(has_connection_limit);
-    FOLLOW(connection_limit);
-    FOLLOW(survives_region);
-    FOLLOW(is_restricted);
-    FOLLOW_TEXT(comment);
-    FOLLOW_TEXT(primary_region);
-    FOLLOW_TEXT(regions);
-    FOLLOW_TEXT(zone);
-    follow_settings(b->d.a, &local.settings, &before->settings, &after->settings, 0, 0);
-    if (descriptors_are_alike(b->s->heap, now, (struct descriptor){OBJECT_DATABASE, oid, {&local}}))
-        return STATUS_OK;
-    return catalog_put_database(b->d.v, &local);
 }

@@ -320,9 +320,7 @@ static status follow_contents(struct standby_batch *b)
     size_t                      count;
 
     TRY_RETURN(prepare_steps(b, a, &steps, &count));
-    for (const struct source_change *c = b->changes; c < b->changes + b->change_count; c++)
-        if (c->kind == OBJECT_DATABASE && c->oid == b->s->database_oid && c->after.any != NULL)
-            TRY_RETURN(database_follow(b, c));
+    TRY_RETURN(database_follow(b));
     b->d.c->settings.database = catalog_traits(b->d.v);
     for (const struct step *x = steps; x < steps + count; x++)
         if (x->next.any == NULL)
