@@ -44,6 +44,12 @@ enum {
     "AND to_regclass('linera_catalog.placement') IS NULL"
 /* The key is that of linera-admin migrate. */
 #define IS_UNUSED "SELECT 1 WHERE pg_try_advisory_xact_lock(7811896410355428711)"
+#define LASTING                                                                                    \
+    "SELECT oid FROM pg_class WHERE relkind = 'r' AND (oid IN (TABLE " STANDBY_LOCAL_SCHEMA        \
+    ".relations) OR relnamespace = '" STANDBY_LOCAL_SCHEMA "'::regnamespace)"
+#define LEFT_OUT                                                                                   \
+    "SELECT prrelid::regclass FROM pg_publication_rel JOIN pg_publication p ON p.oid = prpubid "   \
+    "WHERE pubname = 'linera_migrate' AND prrelid NOT IN (" LASTING ")"
 #define FENCE                                                                                      \
     "CREATE TRIGGER linera_migrate BEFORE INSERT OR UPDATE OR DELETE OR TRUNCATE ON %s "           \
     "EXECUTE FUNCTION " STANDBY_LOCAL_SCHEMA ".fence()"
@@ -198,13 +204,14 @@ static status make_plan(struct sql_context *c, UNUSED struct arena *a, void *cat
     return STATUS_OK;
 }
 
-/* A table that is no longer streamed, such as an unlogged one, has not been dropped. */
+/* A table that is no longer streamed, such as an unlogged one, has not been dropped. One that has
+ * moved into a schema that is left out has. */
 static status read_source(struct catalog_follower *x)
 {
     struct source_rows all = {.width = 1};
 
     TRY_RETURN(source_query(x->source, x->a, source_tables_sql, &x->rows));
-    TRY_RETURN(source_query(x->source, x->a, "SELECT oid FROM pg_class WHERE relkind = 'r'", &all));
+    TRY_RETURN(source_query(x->source, x->a, LASTING, &all));
     for (size_t i = 0; i < all.count; i++)
         umap_put(&x->oids, oid_of(&all.cells[i]), x);
     return STATUS_OK;
@@ -306,18 +313,39 @@ static status read_details(struct catalog_follower *x, struct source *s,
 }
 
 /* Applications queue behind the statement, so it gives up soon. */
+static status alter_publication(struct catalog_follower *x, struct source *s, const char *verb,
+                                const char *table)
+{
+    return source_query(s, x->a,
+                        arena_printf(x->a,
+                                     "BEGIN READ WRITE; SET LOCAL lock_timeout = 1500; "
+                                     "ALTER PUBLICATION linera_migrate %s TABLE ONLY %s; COMMIT",
+                                     verb, table),
+                        NULL);
+}
+
+/* Their changes would pause the stream. A failure is tried again. */
+static status unpublish_left_out(struct catalog_follower *x)
+{
+    struct source_rows names = {.width = 1};
+    struct source     *s;
+
+    TRY_RETURN(source_query(x->source, x->a, LEFT_OUT, &names));
+    for (size_t i = 0; i < names.count; i++) {
+        TRY_RETURN(source_open(x->w->env, &x->w->source_options, false, &s));
+        st_clear(alter_publication(x, s, "DROP", names.cells[i]));
+        source_close(s);
+    }
+    return STATUS_OK;
+}
+
 static status publish(struct catalog_follower *x, struct action *action)
 {
     struct source *s;
     status         st;
 
     TRY_RETURN(source_open(x->w->env, &x->w->source_options, false, &s));
-    st = source_query(s, x->a,
-                      arena_printf(x->a,
-                                   "BEGIN READ WRITE; SET LOCAL lock_timeout = 1500; "
-                                   "ALTER PUBLICATION linera_migrate ADD TABLE ONLY %s; COMMIT",
-                                   action->row[AT_QUALIFIED]),
-                      NULL);
+    st = alter_publication(x, s, "ADD", action->row[AT_QUALIFIED]);
     action->versions.count = 0;
     if (st_ok(st))
         st = read_details(x, s, action, source_versions_sql, &action->versions);
@@ -405,6 +433,7 @@ static status follow_once(struct catalog_follower *x, bool is_streaming)
         TRY_RETURN(ask(x, IS_UNUSED, &proceeds));
     if (proceeds) {
         TRY_RETURN(read_source(x));
+        TRY_RETURN(unpublish_left_out(x));
         TRY_RETURN(background_run(&x->w->server->background, &o, make_plan, x));
     }
     for (struct action *action = x->actions; action < x->actions + x->count; action++)

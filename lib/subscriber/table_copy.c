@@ -33,7 +33,8 @@ struct copier {
 struct published_table {
     struct stream_relation relation;
     const char            *name, *columns, *query;
-    bool is_whole; /* a plain table without a filter, and no generated column is sent */
+    bool is_whole;      /* a plain table without a filter, and no generated column is sent */
+    bool has_generated; /* by add_generated() */
 };
 
 /* ---- the source's catalog ---- */
@@ -80,7 +81,40 @@ static status read_columns(struct copier *x, struct arena *a, struct published_t
     return STATUS_OK;
 }
 
-static status describe(struct copier *x, struct arena *a, struct published_table *p)
+/* The function of a generated column may have changed since the source stored its values. So a
+ * migration copies them, unless the operator has chosen the target's (migrate/choice.sql). */
+static status add_generated(struct copier *x, struct arena *a, const struct table_desc *t,
+                            struct published_table *p)
+{
+    struct stream_relation *r = &p->relation;
+    struct source_rows      rows = {.width = 1};
+    size_t                  capacity = r->column_count;
+
+    for (const struct column_desc *c = t->columns; c < t->columns + t->column_count; c++) {
+        if (!c->generated_stored || c->dropped || r->column_count == 0)
+            continue;
+        TRY_RETURN(source_query(
+            x->source, a,
+            arena_printf(a,
+                         "SELECT quote_ident(attname) FROM pg_attribute, linera_migrate.state s "
+                         "WHERE attrelid = %s::regclass AND attname = %s "
+                         "AND attgenerated = 's' AND format('column %%s.%%I', attrelid::regclass, "
+                         "attname) <> "
+                         "ALL (coalesce(to_jsonb(s) ->> 'choice', '{}')::text[])",
+                         source_quote(a, '\'', p->name), source_quote(a, '\'', c->name)),
+            &rows));
+        if (rows.count == 0)
+            continue;
+        ARENA_GROW(a, r->columns, r->column_count, capacity);
+        r->columns[r->column_count++] = (struct stream_column){c->name, .is_generated = true};
+        p->columns = arena_printf(a, "%s, %s", p->columns, rows.cells[0]);
+        p->has_generated = true;
+    }
+    return STATUS_OK;
+}
+
+static status describe(struct copier *x, struct arena *a, const struct table_desc *t,
+                       struct published_table *p)
 {
     struct source_rows rows = {.width = 2};
 
@@ -98,6 +132,10 @@ static status describe(struct copier *x, struct arena *a, struct published_table
                            "Run ALTER SUBSCRIPTION ... REFRESH PUBLICATION, and then ENABLE.");
     p->is_whole = rows.cells[0][0] == 'r' && strcmp(rows.cells[1], "true") == 0;
     TRY_RETURN(read_columns(x, a, p));
+    for (size_t i = 0; i < p->relation.column_count; i++)
+        TRY_RETURN(target_find_column(t, p->relation.columns[i].name, &(size_t){0}));
+    if (subscription_is_migration(x->plan->w->record))
+        TRY_RETURN(add_generated(x, a, t, p));
     p->query = arena_printf(a, "SELECT %s FROM %s %s WHERE %s", p->columns,
                             rows.cells[0][0] == 'p' ? "" : "ONLY", p->name, rows.cells[1]);
     return STATUS_OK;
@@ -248,11 +286,10 @@ static status load(struct copier *x, struct sql_context *c, struct arena *a,
     TRY_RETURN(notice_drop(x, a, p.name));
     if (x->state.lsn == UINT64_MAX)
         return STATUS_OK;
-    TRY_RETURN(describe(x, a, &p));
-    for (size_t i = 0; i < p.relation.column_count; i++)
-        TRY_RETURN(target_find_column(t, p.relation.columns[i].name, &(size_t){0}));
+    TRY_RETURN(describe(x, a, t, &p));
     TRY_RETURN(target_become_owner(c, a, t));
-    TRY_RETURN(p.relation.column_count > 0 && may_copy(c->catalog, c->user_oid, t)
+    TRY_RETURN(p.relation.column_count > 0 && !p.has_generated &&
+                       may_copy(c->catalog, c->user_oid, t)
                    ? load_by_copy(x, c, a, &p)
                    : load_by_inserts(x, c, a, &p));
     TRY_RETURN(applier_check_deferred(c));

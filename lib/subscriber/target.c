@@ -155,7 +155,10 @@ status target_new(struct sql_context *c, struct arena *a, const struct table_des
     if (c->settings.database.is_sql_ascii)
         recoder_keep_bytes(&x->recoder, encoding_by_number(ENCODING_SQL_ASCII));
     for (size_t i = 0; i < r->column_count; i++) {
-        TRY_RETURN(target_find_column(t, r->columns[i].name, &x->positions[i]));
+        if (r->columns[i].is_generated)
+            x->positions[i] = (size_t)table_column_by_name(t, r->columns[i].name)->number - 1;
+        else
+            TRY_RETURN(target_find_column(t, r->columns[i].name, &x->positions[i]));
         is_sent[x->positions[i]] = true;
         x->is_identity[x->positions[i]] = r->columns[i].is_key;
     }
@@ -491,6 +494,19 @@ static status counted(const struct target_change *c, enum counter which, status 
     return st;
 }
 
+static void keep_generated(const struct target_change *c, struct table_row *row)
+{
+    for (size_t i = 0; c->kind == CHANGE_INSERT && i < c->leaf->layout->column_count; i++) {
+        size_t at = named_position(c->leaf, i);
+
+        if (at != SIZE_MAX && c->leaf->layout->desc->columns[i].generated_stored &&
+            c->is_given[at]) {
+            row->values[i] = c->row.values[at];
+            row->nulls[i] = c->row.nulls[at];
+        }
+    }
+}
+
 /* Insert the row, or replace `old`. */
 static status put_row(const struct target_change *c, struct arena *a, const struct table_row *old,
                       struct table_row row)
@@ -502,6 +518,7 @@ static status put_row(const struct target_change *c, struct arena *a, const stru
     if (!proceeds)
         return STATUS_OK;
     TRY_RETURN(write_generate(w, a, &row));
+    keep_generated(c, &row);
     TRY_RETURN(write_check_row(w, a, &row, NULL));
     TRY_RETURN(write_row_fits(w, &row, a, &proceeds));
     if (!proceeds)
@@ -529,7 +546,10 @@ status target_write(const struct change_group *g, struct target_change *c)
     arena_reset(a);
     become_owner(c->target);
     if (c->kind == CHANGE_INSERT)
-        return put_row(c, a, NULL, c->leaf->named != NULL ? leaf_row(c, a, NULL) : c->row);
+        return put_row(c, a, NULL,
+                       c->leaf->named != NULL || c->target->plan->generated_count > 0
+                           ? leaf_row(c, a, NULL)
+                           : c->row);
     TRY_RETURN(lock_old(c, a, &old));
     if (c->kind == CHANGE_DELETE)
         return delete_row(c, a, &old);

@@ -9,7 +9,8 @@ struct stream_column {
     const char *name;
     uint32_t    type;
     int32_t     typmod;
-    bool        is_key; /* part of the replica identity */
+    bool        is_key;       /* part of the replica identity */
+    bool        is_generated; /* only in a subscriber's copy, which stores its values as they are */
     /* Only from the decoder: the type as SQL names it, and the place of its base type. The schema
      * is NULL for a built-in type. */
     const char *type_text, *type_schema, *type_name;
