@@ -135,10 +135,16 @@ FROM pg_roles JOIN json_to_recordset({1}::json) s (name text, tenant text, power
         (SELECT string_agg(p, ', ') FROM unnest({role_powers}) p WHERE p <> ALL (powers::text[]) AND NOT rolsuper) AS gains) t
 WHERE rolname <> current_user ORDER BY 2
 
+--@ other_password_severity:
+'warning'
+
 --@ password_findings: given the source's passwords
 SELECT 'change', 'role ' || rolname, 'it exists at the target without a password; set one there'
 FROM json_each_text({1}) JOIN pg_authid ON rolname = key
-WHERE rolname <> current_user AND rolcanlogin AND rolpassword IS NULL AND value IS DISTINCT FROM '' ORDER BY 2
+WHERE rolname <> current_user AND rolcanlogin AND rolpassword IS NULL AND value IS DISTINCT FROM ''
+UNION ALL SELECT {other_password_severity}, 'role ' || rolname, 'it has another password at the target, or the same with another salt; copy it from pg_authid'
+FROM json_each_text({1}) JOIN pg_authid ON rolname = key
+WHERE rolcanlogin AND NOT rolsuper AND value NOT IN ('', md5({no_password}), md5(rolpassword)) ORDER BY 2
 
 --@ plain_roles: those that are not superusers, and whether others would gain privileges if they became one
 SELECT coalesce(json_object_agg(rolname, oid IN (
@@ -193,7 +199,7 @@ SELECT format('DROP DATABASE IF EXISTS %I WITH (FORCE)', {1})
 SELECT 'warning', 'role ' || rolname, 'it has no password, and the source does not trust it; at the target it needs a certificate, or a password that you set'
 FROM {untrusted_roles} r ORDER BY 2
 
---@ privilege_findings: for a role that is not a superuser
+--@ missing_privileges: findings for a role that is not a superuser
 SELECT 'error', 'privileges', 'run ' || needed FROM (
     SELECT format('ALTER ROLE %I REPLICATION', rolname) FROM pg_roles
         WHERE rolname = current_user AND NOT rolreplication AND NOT coalesce(pg_has_role(to_regrole('rds_replication'), 'USAGE'), false)
@@ -218,6 +224,9 @@ UNION ALL SELECT 'error', r.name, format('it belongs to the provider''s role %s,
         relowner::regrole, t.name)
     FROM {relations} r JOIN {table_names} t USING (oid)
     WHERE relkind IN ('r', 'p', 'm') AND NOT pg_has_role(relowner, 'USAGE') AND relowner IN {provider_roles}
+
+--@ privilege_findings: the same before the start
+{missing_privileges}
 UNION ALL SELECT 'warning', 'role ' || rolname, 'only a superuser can read its password; it cannot log in at the target until you set one'
         || CASE WHEN rolsuper THEN ', and give it LOGIN' ELSE '' END
     FROM pg_roles WHERE rolcanlogin AND rolname <> current_user AND oid NOT IN ({neighbours})

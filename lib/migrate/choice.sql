@@ -60,6 +60,9 @@ SELECT format('GRANT CONNECT%s ON DATABASE %I TO %I', CASE WHEN value::boolean T
     FROM json_each_text({1}) WHERE EXISTS ({chosen_tenant})
 UNION ALL SELECT format('GRANT ALL ON DATABASE %I TO %I', current_database(), name) FROM ({chosen_tenant}) t (name)
 
+--@ is_shared: at the target; whether the database moves into a tenant, and whether another database has tables
+SELECT EXISTS ({chosen_tenant}), EXISTS (SELECT FROM linera_catalog.gc_windows WHERE database_name <> current_database())
+
 --@ tenant_findings: at the target, after the schema is created
 SELECT 'error', 'target', format('database %I would leave the tenant %I, because its owner at the source exists outside that tenant; '
     'give it another owner there', current_database(), name) FROM ({chosen_tenant}) t (name)
@@ -81,8 +84,8 @@ WHERE 'linera.tenant=' || name IS DISTINCT FROM ({tenant})
     AND oid NOT IN (SELECT relnamespace FROM pg_class WHERE relkind IN ('r', 'p') AND (relowner NOT IN {provider_roles} OR pg_has_role(relowner, 'USAGE')))
     AND oid NOT IN (SELECT extnamespace FROM pg_extension WHERE oid NOT IN {provider_extensions} AND 'extension ' || extname <> ALL ({choice})))
 
---@ withheld_roles: a subquery; those that move only if they are used, and then bare. A superuser cannot be confined to a tenant.
-({provider_roles} UNION SELECT oid FROM pg_roles WHERE rolsuper AND EXISTS ({chosen_tenant}))
+--@ withheld_roles: a subquery; those that move only if they are used, and then bare. Superusers and other tenants' roles cannot join a tenant.
+({provider_roles} UNION SELECT oid FROM pg_roles WHERE (rolsuper OR {role_tenant} IS NOT NULL) AND EXISTS ({chosen_tenant}))
 
 --@ default_choice:
 SELECT name FROM {named} n WHERE name <> ALL ({choice}) AND CASE classid::regclass::text
@@ -118,7 +121,8 @@ WHERE name <> ALL ({choice}) ORDER BY 1
     SELECT refobjid AS role, classid, objid, deptype = 'a' AS is_grant FROM pg_shdepend
         WHERE (dbid = {this_database} AND (objid >= 16384 OR objid = to_regnamespace('public'))
                 OR classid = 'pg_database'::regclass AND objid = {this_database})
-            AND deptype IN ('a', 'o', 'r') AND classid::regclass::text NOT IN ('pg_default_acl', 'pg_extension', 'pg_subscription')
+            AND deptype IN ('a', 'o', 'r') AND classid::regclass::text NOT IN ('pg_default_acl', 'pg_extension', 'pg_largeobject', 'pg_subscription')
+    UNION SELECT lomowner, 'pg_largeobject'::regclass, 0, false FROM {large_objects} l
     UNION SELECT nspowner, 'pg_namespace'::regclass, oid, false FROM {schemas} s
     UNION SELECT relowner, 'pg_class'::regclass, oid, false FROM {relations} r WHERE relkind NOT IN ('i', 'I', 'c')
     UNION SELECT proowner, 'pg_proc'::regclass, oid, false FROM pg_proc WHERE pronamespace IN (SELECT oid FROM {schemas} s)
@@ -171,11 +175,18 @@ SELECT 'error', coalesce(name, pg_describe_object(classid, objid, 0)), format('i
         WHEN name LIKE 'policy %' THEN format('move the table without this policy, and write another at the target: --exclude %L', name)
         ELSE format('leave it out too: --exclude %L', name) END)
     FROM needs LEFT JOIN named USING (classid, objid) WHERE (classid, objid) NOT IN (TABLE gone) GROUP BY classid, objid, name
-UNION ALL SELECT 'warning', name, format('it is left out with its table, so it does not call %s at the target', tgfoid::regprocedure)
+UNION ALL SELECT 'warning', name, format('it is left out with its table, so it does not call %s at the target; '
+        'if that writes a table that moves, writes to %s fail at the source after the cutover', tgfoid::regprocedure, tgrelid::regclass)
     FROM pg_trigger JOIN named ON classid = 'pg_trigger'::regclass AND objid = oid
     WHERE tgrelid IN {tables_left_out} AND tgfoid >= 16384 AND tgparentid = 0 AND ('pg_proc'::regclass::oid, tgfoid) NOT IN (TABLE gone)
 UNION ALL SELECT 'warning', 'table ' || inhparent::regclass, format('it lacks the rows of %s, which is left out', inhrelid::regclass)
     FROM pg_inherits JOIN {relations} r ON r.oid = inhparent WHERE relkind IN ('r', 'p') AND inhrelid IN {tables_left_out}
+UNION ALL SELECT 'warning', name, format('the source keeps it, but does not check the rows that flow back, and its actions make changes of %s fail '
+        'after the cutover; drop it there then', confrelid::regclass)
+    FROM pg_constraint JOIN named ON classid = 'pg_constraint'::regclass AND objid = oid
+    WHERE name = ANY ({choice}) AND contype = 'f' AND confrelid IN {tables_left_out}
+UNION ALL SELECT 'warning', 'sequence ' || name,
+        format('%s stays behind and draws from it too, so after the cutover each side gives out the same numbers', shared_with) FROM {shared_sequences} s
 UNION ALL SELECT 'warning', 'function ' || p.oid::regprocedure, format('its text names %s, which is left out; it would fail at the target', name)
     FROM pg_proc p, {table_names} t JOIN pg_class c USING (oid)
     WHERE p.pronamespace IN (SELECT oid FROM {schemas} s) AND ('pg_proc'::regclass::oid, p.oid) NOT IN (TABLE gone) AND p.oid NOT IN {members}

@@ -3,7 +3,8 @@
 
 status migration_copy_sequences(struct migration *m)
 {
-    TRY_RETURN(RUN(m->primary, "read_sequences"));
+    TRY_RETURN(RUN(m->replica, "shared_names"));
+    TRY_RETURN(RUN(m->primary, "read_sequences", side_cell(m->replica, 0)));
     const PGresult *queries = side_keep_result(m->primary);
 
     for (int i = 0; i < PQntuples(queries); i++) {

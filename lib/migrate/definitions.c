@@ -67,7 +67,7 @@ static const char *find_word(const char *sql, const char *const *words)
 /* The privileges are no part of the name, because the servers may have different ones. */
 static const char *name_of_grant(struct arena *a, const char *sql)
 {
-    const char *head = cut_at(a, sql, STEP("WITH", "GRANTED", ";"));
+    const char *head = cut_at(a, sql, STEP("WITH", ";"));
     const char *on = find_word(head, STEP("ON")), *verb = find_word(head, STEP("GRANT", "REVOKE"));
 
     if (on == NULL || verb == NULL)
@@ -120,23 +120,24 @@ static void add(struct arena *a, struct named_texts *list, const char *name, con
     list->items[list->count++] = (struct named_text){name, text};
 }
 
-static const char *without_grantor(struct arena *a, const char *sql)
-{
-    const char *clause = find_word(sql, STEP("GRANTED"));
-
-    return clause != NULL ? arena_printf(a, "%.*s;\n", (int)(clause - sql - 1), sql) : sql;
-}
-
 static void add_statement(struct arena *a, struct named_texts *list, const char *sql)
 {
     if (begins_with(sql, "SELECT "))
         sql = generated_by(a, sql);
-    if (begins_with(sql, ALL_ROLES)) /* the target confines these to its database */
-        sql = arena_printf(a, "ALTER DATABASE %s", sql + strlen(ALL_ROLES));
-    if (begins_with(sql, "GRANT ")) /* each side has its own administrators */
-        sql = without_grantor(a, sql);
     if (!begins_with(sql, "REFRESH "))
         add(a, list, name_of(a, sql), sql);
+}
+
+/* The target confines it to its database, whose own setting has precedence. */
+static void add_setting_of_all(struct arena *a, struct named_texts *list, const char *sql)
+{
+    sql = arena_printf(a, "ALTER DATABASE %s", sql + strlen(ALL_ROLES));
+    const char *name = name_of(a, sql);
+
+    for (size_t i = 0; i < list->count; i++)
+        if (strcmp(list->items[i].name, name) == 0)
+            return;
+    add(a, list, name, sql);
 }
 
 /* The objects that a dump omits or refuses differ at least by their existence. */
@@ -166,7 +167,11 @@ static status add_dump(struct arena *a, struct named_texts *list, struct schema 
     fclose(file);
     TRY_RETURN(st);
     for (size_t i = 0; i < statements.count; i++)
-        add_statement(a, list, statements.items[i]);
+        if (!begins_with(statements.items[i], ALL_ROLES))
+            add_statement(a, list, statements.items[i]);
+    for (size_t i = 0; i < statements.count; i++)
+        if (begins_with(statements.items[i], ALL_ROLES))
+            add_setting_of_all(a, list, statements.items[i]);
     add_remarks(a, list, &schema->notes);
     add_remarks(a, list, &schema->refusals);
     return STATUS_OK;
@@ -182,15 +187,25 @@ static status run_for_schema(void *side, const char *sql, PGresult **out)
     return st;
 }
 
+/* PostgreSQL's functions that print definitions ignore the snapshot. */
+status explain_concurrent_change(status st)
+{
+    return !st_ok(st) && has_state(st, "XX000 42P01")
+               ? status_hint(st, "the schema may have changed while it was read: " REPEAT)
+               : st;
+}
+
 status definitions_add(struct migration_side *s, const char *tables, struct named_texts *out)
 {
     struct migration     *m = s->migration;
     bool                  needs_snapshot = PQtransactionStatus(s->conn) == PQTRANS_IDLE;
     struct schema         schema;
-    struct schema_request request = {tables,
+    struct schema_request request = {m->follows_schema ? "{}" : tables,
                                      .with_roles = tables == NULL,
                                      .for_postgresql = s->is_linera && !m->source.is_linera,
                                      .without_passwords = true,
+                                     .without_grantors =
+                                         true, /* each side has its own administrators */
                                      .lists_refusals = true,
                                      .run = run_for_schema,
                                      .context = s};
@@ -205,7 +220,7 @@ status definitions_add(struct migration_side *s, const char *tables, struct name
     schema_deinit(&schema);
     if (needs_snapshot && side_is_open(s))
         st_clear(side_query(s, "ROLLBACK"));
-    return status_wrap(st, "could not compare the definitions");
+    return status_wrap(explain_concurrent_change(st), "could not compare the definitions");
 }
 
 static status add_ignored_settings(struct migration_side *s, struct named_texts *out)
@@ -225,6 +240,8 @@ status definitions_of_source(struct migration *m, struct named_texts *out)
     const char            *settings;
 
     *out = (struct named_texts){0};
+    if (m->follows_schema)
+        return definitions_add(&m->source, NULL, out);
     TRY_RETURN(schema_read_server_settings(&m->source, false, &settings));
     TRY_RETURN(RUN(target, "carry_settings", settings));
     for (int i = 0; i < PQntuples(target->result); i++)
@@ -380,12 +397,30 @@ bool migration_accepts(const struct migration *m, const char *name)
     return false;
 }
 
-static status record_accepted(struct migration *m, struct difference **list)
+static bool is_only_at_replica(const struct migration *m, const struct difference *d)
+{
+    return (m->primary == &m->source ? d->source : d->target)[0] == '\0';
+}
+
+/* A standby's cluster may have roles of its own, unless they are members of the primary's. */
+static bool concerns_own_roles(struct arena *a, const struct hmap *roles, const char *name)
+{
+    const char *role = rewrite(a, name, "GRANT % TO %", "$1"),
+               *other = rewrite(a, name, "* TO %", "$2");
+
+    if (role == NULL)
+        other = role = rewrite(a, name, "* ROLE %*", "$2");
+    return role != NULL && hmap_get(roles, slice_cstr(role)) != NULL &&
+           hmap_get(roles, slice_cstr(other)) != NULL;
+}
+
+static status record_accepted(struct migration *m, const struct hmap *own_roles,
+                              struct difference **list)
 {
     struct difference *accepted = NULL;
 
     for (struct difference *d; (d = *list) != NULL;) {
-        if (!migration_accepts(m, d->name)) {
+        if (!migration_accepts(m, d->name) && !concerns_own_roles(m->arena, own_roles, d->name)) {
             list = &d->next;
             continue;
         }
@@ -417,37 +452,67 @@ static status read_side(struct migration_side *s, struct named_texts *out)
     return STATUS_OK;
 }
 
-status definitions_compare(struct migration *m, struct difference **out)
+static status compare_once(struct migration *m, struct difference **out)
 {
     struct named_texts source, target;
+    struct hmap        own_roles;
 
-    *out = NULL;
-    if (m->follows_schema)
-        return STATUS_OK;
     TRY_RETURN(read_side(&m->source, &source));
     TRY_RETURN(read_side(&m->target, &target));
     *out = differences_between(m->arena, &source, &target);
-    TRY_RETURN(add_passwords(m, out));
-    TRY_RETURN(differences_remove_recorded(m, out));
-    return record_accepted(m, out);
+    hmap_init(&own_roles, arena_heap(m->arena));
+    for (const struct difference *d = *out; d != NULL && m->follows_schema; d = d->next)
+        if (matches(d->name, "CREATE ROLE %") && is_only_at_replica(m, d))
+            hmap_put(&own_roles, slice_cstr(d->name + strlen("CREATE ROLE ")), m);
+    status st = add_passwords(m, out);
+
+    if (st_ok(st))
+        st = differences_remove_recorded(m, out);
+    if (st_ok(st))
+        st = record_accepted(m, &own_roles, out);
+    hmap_deinit(&own_roles);
+    return st;
 }
 
-static void print_difference(struct arena *a, const struct difference *d)
+status definitions_compare(struct migration *m, struct difference **out)
+{
+    TRY_RETURN(compare_once(m, out));
+    if (*out == NULL || !m->follows_schema)
+        return STATUS_OK;
+    const struct difference *first = *out, *d;
+
+    TRY_RETURN(migration_drain(m)); /* a change may have been in transit */
+    m->replica->definitions = NULL;
+    TRY_RETURN(compare_once(m, out));
+    while (*out != NULL) {
+        for (d = first; d != NULL && strcmp(d->name, (*out)->name) != 0;)
+            d = d->next;
+        if (d == NULL)
+            *out = (*out)->next;
+        else
+            out = &(*out)->next;
+    }
+    return STATUS_OK;
+}
+
+/* What the replica needs. */
+static void print_difference(const struct migration *m, const struct difference *d)
 {
     SCOPED(buf) struct buf text = {0};
-    const char            *from = d->target, *to = d->source;
+    const char            *from = m->replica == &m->target ? d->target : d->source;
+    const char            *to = m->replica == &m->target ? d->source : d->target;
 
-    buf_printf(&text, "%s\n", difference_text(a, d));
+    buf_printf(&text, "%s\n", difference_text(m->arena, d));
     if (strcmp(from, NO_TEXT) != 0 && strcmp(to, NO_TEXT) != 0)
         definitions_diff(&(struct definitions){&from, .count = from[0] != '\0'},
                          &(struct definitions){&to, .count = to[0] != '\0'}, &text);
     text_put(stderr, text.data, text.size, true);
 }
 
-void differences_print(struct arena *a, const struct difference *list)
+void differences_print(const struct migration *m, const struct difference *list)
 {
     for (; list != NULL; list = list->next)
-        print_difference(a, list);
+        print_difference(m, list);
 }
 
 status definitions_need_equal(struct migration *m)
@@ -457,11 +522,11 @@ status definitions_need_equal(struct migration *m)
     TRY_RETURN(definitions_compare(m, &list));
     if (list == NULL)
         return STATUS_OK;
-    differences_print(m->arena, list);
+    differences_print(m, list);
     return status_hint(
         status_new(ST_WRONG_STATE, "the definitions of the two databases differ (%s%s)",
                    difference_text(m->arena, list), list->next != NULL ? ", and more" : ""),
-        OFFER_SYNC ", or give each name to --accept");
+        "%s, or give each name to --accept", m->follows_schema ? REPEAT_AT_STANDBY : OFFER_SYNC);
 }
 
 /* ---- a new target ---- */
@@ -496,15 +561,17 @@ status definitions_check_copy(struct migration *m, struct named_texts *before,
     TRY_RETURN(definitions_of_source(m, &source));
     const struct difference *change = differences_between(m->arena, before, &source);
 
-    if (change != NULL)
+    if (change != NULL) {
         finding_add(m, "error", change->name,
-                    "it has changed while the schema was copied; run this command again");
+                    "it has changed while the schema was copied; " REPEAT);
+        return STATUS_OK;
+    }
     TRY_RETURN(definitions_add(&m->target, NULL, &target));
     *out = differences_between(m->arena, &source, &target);
     if (m->source.is_superuser) /* or else the operator has yet to set them */
         TRY_RETURN(add_passwords(m, out));
     for (const struct difference *d = *out; d != NULL; d = d->next)
-        if (!is_expected(d))
+        if (!m->follows_schema && !is_expected(d))
             add_finding(m, d);
     return STATUS_OK;
 }

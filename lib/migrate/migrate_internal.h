@@ -8,7 +8,9 @@
 #include "dump/schema/catalog.h"
 #include "migrate/migrate.h"
 
-#define OFFER_SYNC "run \"migrate sync\""
+#define OFFER_SYNC        "run \"migrate sync\""
+#define REPEAT            "run this command again"
+#define REPEAT_AT_STANDBY "correct the standby's cluster, connected to another of its databases"
 
 static inline bool begins_with(const char *text, const char *words)
 {
@@ -141,7 +143,10 @@ struct difference {
     struct difference *next;
 };
 
-/* Add the definitions of the side. `tables` is as in struct schema_request. */
+/* Takes the error of reading a catalog. */
+status explain_concurrent_change(status st) MUST_CHECK;
+/* Add the definitions of the side. `tables` is as in struct schema_request. With a standby, they are
+ * only the roles and the database's properties, which sessions of other databases can change. */
 status definitions_add(struct migration_side *s, const char *tables, struct named_texts *out)
     MUST_CHECK;
 /* All those of the source, and the settings of its server as the target would store them. */
@@ -162,7 +167,7 @@ status definitions_need_equal(struct migration *m) MUST_CHECK;
 struct difference *differences_between(struct arena *a, struct named_texts *source,
                                        struct named_texts *target);
 const char        *difference_text(struct arena *a, const struct difference *d);
-void               differences_print(struct arena *a, const struct difference *list);
+void               differences_print(const struct migration *m, const struct difference *list);
 /* Prepend an element that has only a name, which is copied. */
 struct difference *difference_push(struct arena *a, struct difference *list, const char *name);
 void               differences_remove(struct difference **list, const char *name);
@@ -238,6 +243,8 @@ status way_back_find(struct migration_side *s, struct way_back *out) MUST_CHECK;
 
 /* Set m->follows_schema for a new migration, or warn why not. m->extra is the target cluster. */
 status standby_choose(struct migration *m, const struct survey *x) MUST_CHECK;
+/* Whether a comparison would have to wait long for the stream. */
+status standby_is_behind(struct migration *m, bool *out) MUST_CHECK;
 /* Resume the stream, and copy all rows again if some differ. */
 status standby_sync(struct migration *m) MUST_CHECK;
 
@@ -333,6 +340,8 @@ status migration_complete_unstreamed(struct migration *m) MUST_CHECK;
 bool        matches(const char *sql, const char *pattern);
 /* `result`, with $1 replaced by what the first of those has matched, and so on. NULL: no match. */
 const char *rewrite(struct arena *a, const char *sql, const char *pattern, const char *result);
+/* Such a privilege reaches beyond the database, for example to all password hashes. */
+bool        statement_grants_on_server(const char *sql);
 /* NULL: it cannot be undone, or the next statement of its kind replaces its effect. */
 const char *statement_undo(struct arena *a, const char *sql);
 

@@ -96,7 +96,7 @@ static bool is_allowed(struct repair *x, const char *sql, bool is_undo)
         return is_own_role(x, sql, "GRANT % TO %*", "$2") &&
                (is_undo || is_own_role(x, sql, "GRANT % TO %*", "$1"));
     if (matches(sql, "CREATE ROLE % SUPERUSER*") || matches(sql, "* ON PARAMETER *") ||
-        matches(sql, "* ON TABLESPACE *"))
+        matches(sql, "* ON TABLESPACE *") || (!is_undo && statement_grants_on_server(sql)))
         return false;
     if (matches(sql, "CREATE ROLE %*") || matches(sql, "ALTER ROLE % SET *") ||
         matches(sql, "COMMENT ON ROLE % *"))
@@ -414,24 +414,18 @@ static status confine_roles(struct repair *x, const char *new_roles, struct diff
     return STATUS_OK;
 }
 
-static status count_left_out(struct migration_side *s, long *out)
-{
-    TRY_RETURN(RUN(s, "left_out_count"));
-    *out = strtol(side_cell(s, 0), NULL, 10);
-    return STATUS_OK;
-}
-
 static status repair(struct repair *x, const struct difference *differences,
                      struct difference **spellings)
 {
     struct migration_side *r = x->replica;
     const char            *existing;
-    long                   before, after;
 
     TRY_RETURN(definitions_of(x->m->primary, &x->of_primary));
     index_dump(x, &x->of_primary, &x->wanted);
     TRY_RETURN(read_own_roles(x, &existing));
-    TRY_RETURN(count_left_out(r, &before));
+    TRY_RETURN(RUN(r, "left_out_names"));
+    const char *left_out = side_copy_cell(r, 0);
+
     TRY_RETURN(side_query(r, "SET LOCAL check_function_bodies = off"));
     TRY_RETURN(change_objects(x, spellings));
     TRY_RETURN(RUN(r, "created_roles", existing, x->m->own_roles));
@@ -441,12 +435,13 @@ static status repair(struct repair *x, const struct difference *differences,
     TRY_RETURN(set_passwords(x, new_roles, differences));
     if (r == &x->m->target)
         TRY_RETURN(confine_roles(x, new_roles, spellings));
-    TRY_RETURN(count_left_out(r, &after));
-    if (after < before)
+    TRY_RETURN(RUN(r, "dropped_left_out", left_out));
+    if (PQntuples(r->result) > 0)
         return status_hint(
             status_new(ST_WRONG_STATE,
-                       "the changes would drop an object at the %s that was left out", r->name),
-            "repeat them there yourself");
+                       "the changes would drop an object at the %s that was left out: %s", r->name,
+                       side_cell(r, 0)),
+            "drop it there first, or repeat the changes there yourself");
     if (x->m->has_errors)
         return status_hint(status_new(ST_WRONG_STATE, "the %s refuses some changes", r->name),
                            "remove the causes, or leave those objects out with --exclude");

@@ -92,6 +92,24 @@ static const char *take_item(struct arena *a, const char **list)
     return item.size > 0 ? arena_cstr(a, item) : NULL;
 }
 
+bool statement_grants_on_server(const char *sql)
+{
+    static const char *const objects[] = {"PARAMETER *", "TABLESPACE *", "% pg_catalog.*",
+                                          "% linera_catalog.*",
+                                          /* Only pg_catalog is in the search path. */
+                                          "TABLE % TO *", "FUNCTION %(*) TO *"};
+    char                     pattern[64];
+
+    for (size_t i = 0;
+         i < ARRAY_LEN(objects) && (begins_with(sql, "GRANT ") || begins_with(sql, "SET ROLE "));
+         i++) {
+        snprintf(pattern, sizeof pattern, "*GRANT * ON %s", objects[i]);
+        if (matches(sql, pattern))
+            return true;
+    }
+    return false;
+}
+
 /* ---- undoing ---- */
 
 /* The first match counts. */

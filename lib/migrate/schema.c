@@ -52,7 +52,7 @@ static const char *title_of(struct arena *a, const char *sql)
     size_t size;
 
     sql = refresh_in(sql) != NULL ? refresh_in(sql) : sql;
-    size = strcspn(sql, "'(\n");
+    size = strcspn(sql, "'(;\n");
     while (size > TITLE_SIZE_MAX || (size > 0 && ((uint8_t)sql[size] & 0xc0) == 0x80))
         size--;
     return arena_cstr(a, ascii_trim(slice_make(sql, size)));
@@ -82,10 +82,34 @@ void schema_add_finding(struct migration *m, const char *sql, status st)
         st_clear(st);
 }
 
+/* A tenant gets no such privilege. Another role does if the cluster has no other data yet, or if the
+ * operator accepts it. */
+static status check_server_grant(struct migration_side *s, const char *sql, bool *is_omitted)
+{
+    struct migration *m = s->migration;
+    const char       *title = title_of(m->arena, strstr(sql, "GRANT "));
+
+    TRY_RETURN(RUN(s, "is_shared"));
+    *is_omitted = side_is_true(s, 0);
+    if (*is_omitted)
+        finding_add(m, "warning", title,
+                    "it is left out, because it would reach beyond the tenant");
+    else if (side_is_true(s, 1))
+        finding_add(
+            m, "change", title,
+            "it would reach the target's other databases or their roles; revoke it at the source");
+    return STATUS_OK;
+}
+
 static status attempt(struct migration_side *s, const char *sql)
 {
     status outcome;
+    bool   is_omitted = false;
 
+    if (!s->migration->follows_schema && statement_grants_on_server(sql))
+        TRY_RETURN(check_server_grant(s, sql, &is_omitted));
+    if (is_omitted)
+        return STATUS_OK;
     TRY_RETURN(schema_try(s, sql, &outcome));
     schema_add_finding(s->migration, sql, outcome);
     return STATUS_OK;
@@ -177,7 +201,7 @@ static status read_catalog(struct migration_side *from, struct schema_request re
     if (status_code(st) == ST_FEATURE_NOT_SUPPORTED)
         finding_add_status(m, "error", "schema", st, remedy(m));
     else
-        TRY_RETURN(st);
+        TRY_RETURN(explain_concurrent_change(st));
     return side_query(from, "ROLLBACK");
 }
 
@@ -303,8 +327,7 @@ status schema_create(struct migration *m, struct difference **out)
     TRY_RETURN(RUN(s, "lock_roles", passwords, side_cell(source, 0)));
     const PGresult *locks = side_keep_result(s);
 
-    if (!m->follows_schema)
-        TRY_RETURN(definitions_of_source(m, &before));
+    TRY_RETURN(definitions_of_source(m, &before));
     TRY_RETURN(schema_read_server_settings(source, true, &settings));
     TRY_RETURN(schema_generate(s, s, STEP("carry_settings", settings)));
     TRY_RETURN(create_objects(s));
@@ -314,5 +337,5 @@ status schema_create(struct migration *m, struct difference **out)
     TRY_RETURN(RUN(source, "connecting_roles"));
     TRY_RETURN(schema_generate(s, s, STEP("admit_to_tenant", side_cell(source, 0))));
     *out = NULL;
-    return m->has_errors || m->follows_schema ? STATUS_OK : definitions_check_copy(m, &before, out);
+    return m->has_errors ? STATUS_OK : definitions_check_copy(m, &before, out);
 }

@@ -55,6 +55,14 @@ status standby_choose(struct migration *m, const struct survey *x)
     return findings_add(&m->extra, STEP("trust_findings", side_cell(&m->source, 0)));
 }
 
+status standby_is_behind(struct migration *m, bool *out)
+{
+    TRY_RETURN(RUN(m->primary, "mark"));
+    TRY_RETURN(RUN(m->replica, "is_near", side_cell(m->primary, 0)));
+    *out = !side_is_true(m->replica, 0);
+    return STATUS_OK;
+}
+
 /* Whether the stream has paused at a row, or has caught up with other rows than the primary's. */
 static status find_damage(struct migration *m, bool *out)
 {
@@ -81,10 +89,11 @@ status standby_sync(struct migration *m)
         return STATUS_OK;
     TRY_RETURN(migration_settle(m));
     TRY_RETURN(find_damage(m, &is_damaged));
-    if (!is_damaged)
-        return STATUS_OK;
-    sync_report(m, "rows of all tables", "copy");
-    TRY_RETURN(RUN(m->replica, "copy_again"));
-    TRY_RETURN(migration_resume(m->replica));
-    return migration_await_copy(m);
+    if (is_damaged) {
+        sync_report(m, "rows of all tables", "copy");
+        TRY_RETURN(RUN(m->replica, "copy_again"));
+        TRY_RETURN(migration_resume(m->replica));
+        TRY_RETURN(migration_await_copy(m));
+    }
+    return definitions_need_equal(m);
 }

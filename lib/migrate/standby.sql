@@ -18,6 +18,16 @@ WHERE NOT ({trust_rules}) <@ {1}::text[]
 --@ copy_again:
 ALTER SUBSCRIPTION linera_migrate REFRESH PUBLICATION
 
+--@ is_near: given the primary's position; whether the stream is less than ten seconds behind
+SELECT state = 'streaming' AND tables_copied = tables AND {1}::pg_lsn - applied_lsn < 4e7 {progress}
+
+--@ standby other_password_severity: a former primary would bring back an old password
+'change'
+
+--@ standby other_passwords: a role that the stream has created without a password is not locked
+SELECT format('ALTER ROLE %I PASSWORD', key) FROM json_each_text({1}) JOIN pg_authid ON rolname = key
+WHERE rolname <> current_user AND coalesce(md5(nullif(rolpassword, {no_password})), '') <> replace(value, md5({no_password}), '')
+
 --@ standby relations: the stream has them all, so the commands look after none
 (SELECT * FROM {all_relations} r WHERE false)
 

@@ -70,7 +70,8 @@ status migration_update_choice(struct migration *m)
     TRY_RETURN(choice_extend(m));
     TRY_RETURN(findings_need_no_errors(m));
     TRY_RETURN(update_side(&m->target));
-    return update_side(&m->source);
+    TRY_RETURN(update_side(&m->source));
+    return GENERATE(m->primary, "unpublish_left_out");
 }
 
 static status need_empty_tables(struct migration_side *replica)
@@ -124,7 +125,8 @@ static status report_differences(struct migration *m)
         const char *text = difference_text(m->arena, d);
 
         finding_add(m, "warning", "schema",
-                    arena_printf(m->arena, "%s; this stops a cutover; " OFFER_SYNC, text));
+                    arena_printf(m->arena, "%s; this stops a cutover; %s", text,
+                                 m->follows_schema ? REPEAT_AT_STANDBY : OFFER_SYNC));
         buf_printf(&lines, "%s\n", text);
     }
     return migration_remember(m, digest, buf_cstr(&lines));

@@ -410,6 +410,10 @@ SELECT format('SELECT %L FROM ONLY %1$s LIMIT 1', name) FROM {unfollowed} u
 --@ publish: a generator
 SELECT {impatient} || 'ALTER PUBLICATION linera_migrate ADD TABLE ' || string_agg('ONLY ' || name, ', ') FROM ({unpublished}) u
 
+--@ unpublish_left_out: a generator. A table may have moved into a schema that is left out.
+SELECT {impatient} || format('ALTER PUBLICATION linera_migrate DROP TABLE ONLY %s', prrelid::regclass) FROM {published} p
+WHERE prrelid IN {tables_left_out}
+
 --@ create_slot:
 SELECT pg_create_logical_replication_slot({1}, 'pgoutput') WHERE NOT EXISTS (SELECT FROM pg_replication_slots WHERE slot_name = {1})
 
@@ -558,10 +562,19 @@ UPDATE linera_migrate.state SET epoch = {1}
 --@ become_last_primary: the same without a way back
 {become_primary}, is_one_way = true
 
---@ read_sequences: generates generators, whose statements set the sequences of the other side
+--@ shared_sequences: a subquery; those that move, although a table that is left out draws from them
+(SELECT r.name, adrelid::regclass AS shared_with FROM {relations} r JOIN pg_depend ON refclassid = 'pg_class'::regclass AND refobjid = r.oid
+    JOIN pg_attrdef d ON classid = 'pg_attrdef'::regclass AND d.oid = objid WHERE relkind = 'S' AND adrelid IN {tables_left_out})
+
+--@ shared_names: as an array
+SELECT ARRAY(SELECT name FROM {shared_sequences} s WHERE cardinality({choice}) > 0)
+
+--@ read_sequences: given the other side's shared_names, which only advance; generates generators, whose statements set its sequences
 SELECT 'SELECT concat(' || string_agg(format('(SELECT format(%L, %L, last_value, is_called) FROM %2$s)',
-    'SELECT setval(%L, %L, %L) FROM %1$s WHERE last_value <> %2$L OR is_called <> %3$L;', name), ', ') || ')'
-FROM (SELECT name, row_number() OVER () / 50 AS batch FROM {relations} r WHERE relkind = 'S') s GROUP BY batch
+    'SELECT setval(%L, %L, %L) FROM %1$s WHERE ' || CASE WHEN name <> ALL ({1}::text[]) THEN 'last_value <> %2$L OR is_called <> %3$L;'
+        ELSE concat('last_value ', CASE WHEN seqincrement > 0 THEN '<' ELSE '>' END, ' %2$L OR last_value = %2$L AND NOT is_called;') END,
+    name), ', ') || ')'
+FROM (SELECT name, seqincrement, row_number() OVER () / 50 AS batch FROM {relations} r JOIN pg_sequence ON seqrelid = r.oid) s GROUP BY batch
 
 --@ advance_sequences: a generator. Without the source, a sequence continues after the values within its range in the columns that use it.
 SELECT format('SELECT setval(%L, n) FROM (SELECT %s(%I)::bigint AS n FROM %s WHERE %3$I BETWEEN %6$s AND %7$s) t, %1$s WHERE n %5$s last_value',

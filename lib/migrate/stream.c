@@ -198,8 +198,10 @@ status migration_status(struct migration *m)
     if (!m->primary->is_one_way)
         TRY_RETURN(migration_list_differences(m, differences));
     cJSON_ArrayForEach(each, differences) fprintf(stderr, "warning: %s\n", each->valuestring);
-    if (differences->child != NULL ||
-        strcmp(cJSON_GetObjectItem(o, "stream")->valuestring, "paused") == 0)
+    if (differences->child != NULL && m->follows_schema)
+        fputs(REPEAT_AT_STANDBY ", or give each name to \"migrate sync --accept\"\n", stderr);
+    else if (differences->child != NULL ||
+             strcmp(cJSON_GetObjectItem(o, "stream")->valuestring, "paused") == 0)
         fputs("to repair this, " OFFER_SYNC "\n", stderr);
     if (differences->child != NULL && cJSON_IsNull(cJSON_GetObjectItem(o, "error")))
         cJSON_ReplaceItemInObject(o, "error", cJSON_CreateString(differences->child->valuestring));

@@ -8,7 +8,8 @@ struct sync {
     struct migration *m;
     bool
         has_stubs; /* empty tables stand in for dropped ones whose changes are still in the stream */
-    bool has_skipped; /* the stream has run without its comparisons */
+    const char *drops;       /* of those that are left out */
+    bool        has_skipped; /* the stream has run without its comparisons */
 };
 
 void sync_report(struct migration *m, const char *object, const char *action)
@@ -118,6 +119,7 @@ static status pass_obstacle(struct sync *x, status cause, const char **last_erro
     TRY_RETURN(RUN(r, "create_stub", error));
     if (PQntuples(r->result) > 0) {
         x->has_stubs = x->has_skipped = true;
+        x->drops = arena_printf(m->arena, "%s%s", side_cell(r, 1), x->drops);
         TRY_RETURN(side_execute_result(r, r));
         return migration_resume(r);
     }
@@ -135,6 +137,7 @@ static status copy_and_catch_up(struct sync *x, const struct difference *tables)
     const char       *last_error = "";
 
     x->has_stubs = false;
+    x->drops = "";
     TRY_RETURN(copy_tables(m, tables));
     for (int i = 0;; i++) {
         status st = x->has_stubs ? migration_drain(m) : migration_await_copy(m);
@@ -143,6 +146,8 @@ static status copy_and_catch_up(struct sync *x, const struct difference *tables)
             break;
         TRY_RETURN(i < PAUSES_MAX ? pass_obstacle(x, st, &last_error) : st);
     }
+    if (x->drops[0] != '\0')
+        TRY_RETURN(side_query(m->replica, x->drops));
     TRY_RETURN(side_add_postponed(m->replica));
     return migration_settle(m);
 }
@@ -198,7 +203,7 @@ static status sync_definitions(struct sync *x, const struct difference *tables)
 
         TRY_RETURN(compare_again(m, &list));
         if (round == 0 && tables == NULL)
-            differences_print(m->arena, list);
+            differences_print(m, list);
         if (list != NULL)
             TRY_RETURN(change_replica(m, list, &has_changed));
         if (m->is_dry_run)
@@ -242,6 +247,9 @@ static status synchronize(struct migration *m)
     struct sync x = {.m = m};
 
     TRY_RETURN(m->is_dry_run ? choice_extend(m) : migration_update_choice(m));
+    if (!m->primary->is_superuser)
+        TRY_RETURN(findings_add(m->primary, STEP("missing_privileges")));
+    TRY_RETURN(findings_need_no_errors(m));
     TRY_RETURN(side_need_publishable(m->primary));
     TRY_RETURN(sync_definitions(&x, NULL));
     if (m->is_dry_run)
@@ -257,10 +265,11 @@ static status synchronize(struct migration *m)
     status st = definitions_need_equal(m);
 
     if (status_code(st) == ST_WRONG_STATE)
-        return status_hint(st,
-                           "sync cannot apply this, and changes only the roles that the migration "
-                           "has created; repeat it at the %s, or give its name to --accept",
-                           m->replica->name);
+        return status_hint(
+            st,
+            "sync cannot apply this, such as a change of a role that it has not created, or a "
+            "password that it cannot read; repeat it at the %s, or give its name to --accept",
+            m->replica->name);
     TRY_RETURN(st);
     return migration_remember(m, digest, "");
 }

@@ -24,8 +24,13 @@ SELECT concat(format('ALTER ROLE %I SET linera.tenant TO %L', role, name),
     CASE WHEN {2}::jsonb ? role THEN format('; GRANT CONNECT ON DATABASE %I TO %I', current_database(), role) END)
 FROM ({chosen_tenant}) t (name), unnest({1}::text[]) role
 
---@ left_out_count:
-SELECT count(*) FROM {left_out} o WHERE classid::regclass::text <> 'pg_trigger'
+--@ left_out_names: an array
+SELECT ARRAY(SELECT coalesce(name, format('the object %s of %s', objid, classid::regclass)) FROM {left_out} o
+    LEFT JOIN ({named} UNION ALL SELECT 'pg_class'::regclass, oid, 'relation ' || name FROM {table_names} t) n USING (classid, objid)
+    WHERE classid::regclass::text <> 'pg_trigger')
+
+--@ dropped_left_out: given the earlier left_out_names; one that no longer exists
+SELECT unnest({1}::text[]) EXCEPT SELECT unnest(({left_out_names})) ORDER BY 1 LIMIT 1
 
 --@ enum_values: a JSON object with an array for each type
 SELECT coalesce(json_object_agg(name, labels), json_build_object())
@@ -62,7 +67,11 @@ WHERE {is_streamed} AND name NOT IN ({unpublished})
 SELECT format('SET LOCAL session_replication_role = replica; %s ONLY %s', {1}, {2})
 
 --@ create_stub: a generator for LineraDB, given the error of a paused stream. Without compare_schemas, it skips a table that is not subscribed.
-SELECT format('CREATE SCHEMA IF NOT EXISTS %I; CREATE TABLE %1$I.%I (); ALTER SUBSCRIPTION linera_migrate SET (compare_schemas = false)', m[1], m[2])
+-- The second column drops a stub that no comparison would show.
+SELECT format('CREATE SCHEMA IF NOT EXISTS %I; CREATE TABLE %1$I.%I (); ALTER SUBSCRIPTION linera_migrate SET (compare_schemas = false)', m[1], m[2]),
+    CASE WHEN 'schema ' || m[1] = ANY ({choice}) OR format('table %s.%s', m[1], m[2]) = ANY ({choice})
+        THEN concat(format('DROP TABLE %I.%I; ', m[1], m[2]),
+            CASE WHEN to_regnamespace(quote_ident(m[1])) IS NULL THEN format('DROP SCHEMA %I; ', m[1]) END) END
 FROM regexp_match({1}, 'target relation "([^.]*)\.(.*)" does not exist') m WHERE m IS NOT NULL
 
 --@ tables_in_error: given the same; those that it may name

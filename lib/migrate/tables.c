@@ -18,6 +18,7 @@ status migration_publish(struct migration_side *s)
     struct difference *before, *after;
 
     TRY_RETURN(side_need_publishable(s));
+    TRY_RETURN(GENERATE(s, "unpublish_left_out"));
     TRY_RETURN(RUN(s, "unpublished_names"));
     const char *names = side_copy_cell(s, 0);
 
@@ -105,7 +106,12 @@ static status list_unexplained(struct migration *m, struct difference **out)
 static status add_definitions(struct migration *m, cJSON *array)
 {
     struct difference *list;
+    bool               is_behind = false;
 
+    if (m->follows_schema)
+        TRY_RETURN(standby_is_behind(m, &is_behind));
+    if (is_behind)
+        return STATUS_OK;
     TRY_RETURN(definitions_compare(m, &list));
     for (const struct difference *d = list; d != NULL; d = d->next)
         add_text(array, difference_text(m->arena, d));

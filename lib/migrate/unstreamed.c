@@ -75,7 +75,7 @@ static const char *as_array(struct arena *a, struct buf *numbers)
     return arena_printf(a, "{%s}", buf_cstr(numbers));
 }
 
-/* An object that an interrupted command has written in part differs the next time. */
+/* After a failure, each object is whole, in its old or its new state. */
 static status complete_large_objects(struct migration *m)
 {
     enum { FETCH_COUNT = 100 };
@@ -86,17 +86,24 @@ static status complete_large_objects(struct migration *m)
     TRY_RETURN(side_read_texts(m->replica, STEP("large_object_hashes"), &of_replica));
     for (const struct difference *d = differences_between(m->arena, &of_primary, &of_replica);
          d != NULL; d = d->next) {
-        if (d->target[0] != '\0')
+        if (d->source[0] == '\0') {
             add_number(&stale, d->name);
-        if (d->source[0] != '\0') {
+        } else {
             add_number(&missing, d->name);
             add_number(&pieces, d->source);
         }
     }
-    TRY_RETURN(RUN(m->replica, "unlink_large_objects", as_array(m->arena, &stale)));
     TRY_RETURN(RUN(m->primary, "declare_large_objects", as_array(m->arena, &missing),
                    as_array(m->arena, &pieces)));
-    return pass_on(m, FETCH_COUNT, "", "");
+    TRY_RETURN(side_query(m->replica, "BEGIN"));
+    status st = pass_on(m, FETCH_COUNT, "", "");
+
+    if (has_state(st, "42704"))
+        return status_hint(st, "create that role at the %s, or give its large objects to another",
+                           m->replica->name);
+    TRY_RETURN(st);
+    TRY_RETURN(side_query(m->replica, "COMMIT"));
+    return RUN(m->replica, "unlink_large_objects", as_array(m->arena, &stale));
 }
 
 static status complete(struct migration *m, bool has_large_objects, bool has_tables)

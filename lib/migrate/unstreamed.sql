@@ -48,9 +48,11 @@ FROM read JOIN {described_large_objects} l USING (oid) WHERE size < {piece_size}
 --@ unlink_large_objects: given their OIDs
 SELECT count(lo_unlink(oid)) FROM unnest({1}::oid[]) oid
 
---@ declare_large_objects: given OIDs and their numbers of pieces; a cursor for the statements that create them
-DECLARE statements NO SCROLL CURSOR FOR SELECT concat(CASE n WHEN 0 THEN format('SELECT pg_catalog.lo_create(%L); ', oid) END,
+--@ declare_large_objects: given OIDs and their numbers of pieces; a cursor for the statements that replace them, in a transaction block.
+-- It commits now and then, because PostgreSQL locks each object.
+DECLARE statements NO SCROLL CURSOR FOR SELECT concat(CASE n WHEN 0 THEN format(
+        'SELECT pg_catalog.lo_unlink(oid) FROM pg_catalog.pg_largeobject_metadata WHERE oid = %L; SELECT pg_catalog.lo_create(%1$L); ', oid) END,
     format('SELECT pg_catalog.lo_put(%L, %s, %L); ', oid, n * {piece_size}, lo_get(oid, n * {piece_size}, {piece_size})),
-    CASE n WHEN pieces - 1 THEN {large_object_properties} END)
-FROM (SELECT * FROM unnest({1}::oid[], {2}::bigint[]) o (oid, pieces) JOIN {described_large_objects} l USING (oid), generate_series(0, pieces - 1) n
-    ORDER BY oid, n OFFSET 0) p
+    CASE n WHEN pieces - 1 THEN {large_object_properties} || CASE place % 100 WHEN 0 THEN 'COMMIT; BEGIN; ' ELSE '' END END)
+FROM (SELECT * FROM unnest({1}::oid[], {2}::bigint[]) WITH ORDINALITY o (oid, pieces, place) JOIN {described_large_objects} l USING (oid),
+    generate_series(0, pieces - 1) n ORDER BY oid, n OFFSET 0) p

@@ -193,8 +193,12 @@ leaves_out() {
     SOURCE="$POSTGRES dbname=old"
     at "$SOURCE user=app" 'create table t (k serial primary key); insert into t default values; grant select on t to web;
         create materialized view seen as select datname from pg_database'
+    at "$SOURCE" 'grant select on pg_shadow to web; grant set on parameter session_replication_role to web' \
+        "create user stray; alter user stray set linera.tenant = 'other'"
     linera-admin tenant create shop
-    migrate check
+    linera-admin tenant create other
+    run -0 migrate check
+    [[ $output == *'pg_shadow TO web'*'beyond the tenant'* ]]
     migrate start
     at "$SOURCE" "create user later password 'secret' in role web"
     migrate sync
@@ -204,7 +208,58 @@ leaves_out() {
     done
     answers "$TARGET user=shop" "select to_regrole('boss')" ''
     answers "$TARGET" 'table seen' shop
+    answers "$TARGET" "select has_table_privilege('web', 'pg_shadow', 'select'), (select count(*) from pg_parameter_acl), to_regrole('stray')" 'f|0|'
     migrate finish --yes
     linera-admin tenant drop shop --yes
     answers "$LINERA" "select to_regrole('app'), count(*) from pg_database where datname = 'shop'" '|0'
+}
+
+@test "a privilege on the server is a change of access if the target has other data, and sync grants none" {
+    postgres_shop
+    at "$SOURCE" 'grant select on pg_shadow to app'
+    q 'create table other ()'
+    refuses "would reach the target's other databases" migrate check
+    migrate start --accept 'GRANT SELECT ON TABLE pg_catalog.pg_shadow TO app'
+    at "$SOURCE" 'grant select on pg_authid to app'
+    refuses 'sync cannot apply this' migrate sync
+}
+
+@test "a sequence that a table behind also uses never goes back" {
+    postgres_shop
+    at "$SOURCE" 'create table stays (like t including all)'
+    run -0 migrate start --exclude-table public.stays
+    [[ $output == *'public.stays stays behind and draws from it too'* ]]
+    migrate cutover
+    at "$TARGET" 'insert into t default values'
+    at "$SOURCE" 'insert into stays select from generate_series(1, 5)'
+    migrate rollback
+    answers "$SOURCE" 'insert into stays default values returning k' 8
+}
+
+@test "a table that moves into a schema that is left out leaves the migration" {
+    postgres_shop
+    at "$SOURCE" 'create schema archive'
+    migrate start --exclude-schema archive
+    at "$SOURCE" 'alter table log detach partition log1; alter table log1 set schema archive'
+    until_true 60 answers "$TARGET" "select to_regclass('log1')" ''
+    until_true 60 reports error null
+    at "$SOURCE" 'insert into archive.log1 values (2)' "alter table word set schema archive; insert into archive.word values ('z')"
+    migrate sync
+    answers "$TARGET" "select to_regnamespace('archive'), to_regclass('word')" '|'
+    migrate cutover
+    migrate rollback
+    migrate verify
+}
+
+@test "a large object whose owner one side lacks is named by check, and costs no other object" {
+    postgres_shop
+    at "$SOURCE" "create role outsider; select lo_from_bytea(1, 'old'), lo_create(2); alter large object 2 owner to outsider"
+    refuses 'it needs role outsider' migrate check --exclude-role outsider
+    migrate start
+    migrate cutover
+    at "$TARGET" "create role newcomer; select lo_put(1, 0, 'new'), lo_unlink(2)"
+    refuses 'only at the target' migrate rollback
+    at "$TARGET" 'alter large object 1 owner to newcomer'
+    refuses 'create that role at the source' migrate rollback --accept 'CREATE ROLE newcomer'
+    answers "$SOURCE" "select encode(lo_get(1), 'escape'), length(lo_get(2))" 'old|0'
 }

@@ -62,6 +62,33 @@ dump_of() { linera-dump --url "$1" | grep -v 'linera_migrate\|setval'; }
     refuses 'a standby follows the whole database' migrate sync --exclude-table t
 }
 
+@test "a change of roles at the standby's cluster stops a cutover, unless it concerns only that cluster's own" {
+    linera_shop
+    at "$SOURCE" 'create role admins; grant admins to app'
+    migrate start
+    at "$SOURCE" "alter role all set timezone = 'Asia/Tokyo'" "create user clerk password 'secret'" "alter database old set timezone = 'UTC'"
+    at "$LINERA" "create role watchers; create user watcher in role watchers; alter user watcher set work_mem = '5MB'"
+    reports error null
+    at "$LINERA" 'revoke admins from app'
+    reports error 'only at the source: GRANT admins TO app'
+    refuses 'correct the standby' migrate cutover
+    refuses 'correct the standby' migrate sync
+    at "$LINERA" 'grant admins to app' 'revoke connect on database shop from public'
+    refuses 'ON DATABASE' migrate cutover
+    at "$LINERA" 'grant connect on database shop to public'
+    migrate cutover
+    reports error null
+    migrate rollback
+}
+
+@test "a role that has another password at the target stops the start" {
+    linera_shop
+    q "create user app password 'old'"
+    refuses 'it has another password at the target' migrate start
+    q "alter user app password '$(at "$SOURCE" "select rolpassword from pg_authid where rolname = 'app'")'"
+    migrate start
+}
+
 @test "a standby has the primary's locale and dialect" {
     linera_shop "dialect 17 locale_provider icu icu_locale 'sv-SE' lc_collate 'C' exact_locale true"
     migrate start

@@ -114,7 +114,7 @@ started() {
     syncs --exclude-extension pageinspect
     q 'create role neighbour'
     at "$SOURCE" 'create role boss superuser; create role stranger login role app; grant pg_read_all_data to app'
-    refuses 'changes only the roles that the migration has created' migrate sync
+    refuses 'a role that it has not created' migrate sync
     answers "$TARGET" "select to_regrole('boss'), to_regrole('neighbour'), rolcanlogin, (select count(*) from pg_auth_members where member = 'app'::regrole)
         from pg_roles where rolname = 'stranger'" '|neighbour|f|0'
 }
@@ -147,4 +147,26 @@ unstreamed="select (select string_agg(concat_ws(' ', oid, md5(lo_get(oid)), lomo
     at "$TARGET" 'grant update on large object 1 to public'
     migrate rollback
     answers "$SOURCE" "$unstreamed" "$(at "$TARGET" "$unstreamed")"
+}
+
+@test "a copy keeps the values that a generated column has stored with an older function" {
+    postgres_shop
+    rate() { at "$SOURCE" "create or replace function rate(int) returns int immutable return $1"; }
+    rate 16
+    at "$SOURCE" 'create table g (k int primary key, r int generated always as (public.rate(k)) stored); create index on g (r); insert into g values (1)'
+    migrate start
+    rate 19
+    at "$SOURCE" 'insert into g values (2)'
+    until_true 30 answers "$TARGET" 'select count(*) from g' 2
+    migrate sync
+    answers "$TARGET" 'select k, r from g where r > 0 order by r' $'1|16\n2|19'
+}
+
+@test "sync gives a membership the options of all its grants" {
+    linera_shop 'dialect 17'
+    at "$SOURCE" 'create user deploy createrole'
+    migrate start --separate-schema
+    at "$SOURCE user=deploy" 'create role worker; grant worker to deploy'
+    migrate sync
+    answers "$TARGET" "select pg_has_role('deploy', 'worker', 'usage'), pg_has_role('deploy', 'worker', 'member with admin option')" 't|t'
 }

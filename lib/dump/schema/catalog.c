@@ -381,13 +381,13 @@ static void put_first_tables(const struct reading *r, int version, struct buf *q
         query,
         "WITH request AS (SELECT %s::oid[] AS tables, %s AS roles, %s AS with_large_objects, "
         "'%s'::oid[] AS confined, '%s'::oid[] AS classes, '%s'::oid[] AS objects, "
-        "'%s'::oid[] AS bare, %s::text AS tenant), %s%s",
+        "'%s'::oid[] AS bare, %s::text AS tenant, %s AS without_grantors), %s%s",
         request->tables != NULL ? arena_printf(r->arena, "'%s'", request->tables) : "NULL",
         request->with_roles ? "true" : "false", request->with_large_objects ? "true" : "false",
         or_empty(request->confined_roles), or_empty(request->omissions.classes),
         or_empty(request->omissions.objects), or_empty(request->omissions.bare_roles),
         request->tenant != NULL ? request->tenant : "NULL",
-        r->has_placement ? "" : postgresql_catalog,
+        request->without_grantors ? "true" : "false", r->has_placement ? "" : postgresql_catalog,
         request->without_passwords ? roles_without_passwords : "");
     for (size_t i = 0; i < ARRAY_LEN(catalog_versions); i++)
         if (version >= catalog_versions[i].from && version <= catalog_versions[i].until)

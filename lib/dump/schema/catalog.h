@@ -29,7 +29,8 @@ struct schema_request {
     struct schema_omissions omissions;
     const char *tenant; /* of the roles that the dump creates, as an SQL literal; may be NULL */
     bool        without_passwords; /* which only a superuser can read */
-    bool lists_refusals; /* instead of failing at the first; the script may then be invalid */
+    bool without_grantors; /* a membership is one grant, with the options of all its grants */
+    bool lists_refusals;   /* instead of failing at the first; the script may then be invalid */
     /* Replaces PQexec(), unless it is NULL. *out belongs to the caller, also after an error. */
     status (*run)(void *context, const char *sql, PGresult **out);
     void *context;

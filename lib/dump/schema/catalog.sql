@@ -233,11 +233,12 @@ ORDER BY rolname
             WHERE is_admin AND depth < 100)
     SELECT roleid, member AS grantor, min(depth) AS depth FROM d WHERE is_admin AND member <> 10 GROUP BY 1, 2)
 SELECT concat(format('GRANT %I TO %I', r.rolname, m.rolname), ' WITH ' || nullif(concat_ws(', ', CASE WHEN admin_option THEN 'ADMIN OPTION' END,
-        -- Since version 16.
-        'INHERIT ' || nullif((to_jsonb(a) ->> 'inherit_option')::boolean, m.rolinherit),
-        'SET ' || nullif((to_jsonb(a) ->> 'set_option')::boolean, true)), ''),
+        'INHERIT ' || nullif(inherits, m.rolinherit), 'SET ' || nullif(sets, true)), ''),
     ' GRANTED BY ' || quote_ident(g.rolname)) AS sql
-FROM pg_auth_members a LEFT JOIN depths USING (roleid, grantor)
+FROM (SELECT roleid, member, CASE WHEN without_grantors THEN 10 ELSE grantor END AS grantor, bool_or(admin_option) AS admin_option,
+        -- Since version 16.
+        bool_or((to_jsonb(a) ->> 'inherit_option')::boolean) AS inherits, bool_or((to_jsonb(a) ->> 'set_option')::boolean) AS sets
+    FROM pg_auth_members a, request GROUP BY 1, 2, 3) a LEFT JOIN depths USING (roleid, grantor)
     JOIN pg_roles r ON r.oid = roleid JOIN pg_roles m ON m.oid = member
     LEFT JOIN pg_roles g ON g.oid = grantor AND grantor <> 10 -- the target may have another bootstrap superuser
         AND grantor NOT IN (TABLE absent_roles UNION ALL TABLE bare_roles)
