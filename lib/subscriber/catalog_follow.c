@@ -1,5 +1,5 @@
 /* PostgreSQL streams no DDL. So the subscription of a migration reads the source's catalog, and repeats
- * the changes that compute no values: new and dropped tables, partitions, and added columns. It needs no
+ * the changes that compute no values: new and dropped tables, partitions, and added columns. It stores no
  * state, and each action is a transaction of its own. An action that fails stays a difference
  * (differences.c), and is tried again.
  *
@@ -35,6 +35,7 @@ enum {
     AT_COLUMN,
     AT_NUMBER,
     AT_IS_INHERITED,
+    AT_IS_OLD,
     AT_LSN,
     AT_WIDTH
 };
@@ -44,12 +45,14 @@ enum {
     "AND to_regclass('linera_catalog.placement') IS NULL"
 /* The key is that of linera-admin migrate. */
 #define IS_UNUSED "SELECT 1 WHERE pg_try_advisory_xact_lock(7811896410355428711)"
-#define LASTING                                                                                    \
-    "SELECT oid FROM pg_class WHERE relkind = 'r' AND (oid IN (TABLE " STANDBY_LOCAL_SCHEMA        \
+#define MOVES                                                                                      \
+    "(c.oid IN (TABLE " STANDBY_LOCAL_SCHEMA                                                       \
     ".relations) OR relnamespace = '" STANDBY_LOCAL_SCHEMA "'::regnamespace)"
+#define ALL_TABLES                                                                                 \
+    "SELECT oid, " MOVES " FROM pg_class c WHERE relkind IN ('r', 'p') AND relpersistence <> 't'"
 #define LEFT_OUT                                                                                   \
     "SELECT prrelid::regclass FROM pg_publication_rel JOIN pg_publication p ON p.oid = prpubid "   \
-    "WHERE pubname = 'linera_migrate' AND prrelid NOT IN (" LASTING ")"
+    "JOIN pg_class c ON c.oid = prrelid WHERE pubname = 'linera_migrate' AND NOT " MOVES
 #define FENCE                                                                                      \
     "CREATE TRIGGER linera_migrate BEFORE INSERT OR UPDATE OR DELETE OR TRUNCATE ON %s "           \
     "EXECUTE FUNCTION " STANDBY_LOCAL_SCHEMA ".fence()"
@@ -148,6 +151,13 @@ static bool is_abandoned(const struct catalog_follower *x, const subscribed_tabl
                              (state->source_oid != 0 && !umap_has(&x->oids, state->source_oid)));
 }
 
+/* Tables are left out by name, so a renaming or a detach brings one in. The operator must decide. */
+static bool was_left_out(const struct catalog_follower *x, char *const *row)
+{
+    return row[AT_PARENT][0] == '\0' &&
+           (is_true(row[AT_IS_OLD]) || umap_has(x->w->left_out, oid_of(row)));
+}
+
 static void plan_table(struct catalog_follower *x, struct sql_context *c, char *const *rows,
                        size_t count)
 {
@@ -161,7 +171,7 @@ static void plan_table(struct catalog_follower *x, struct sql_context *c, char *
     if (is_abandoned(x, state) ||
         (umap_has(&x->fed, oid_of(rows)) && (state == NULL || state->source_oid != oid_of(rows))))
         return; /* its name is not free yet, or it was renamed */
-    if (t == NULL && (may_subscribe || !is_leaf))
+    if (t == NULL && (may_subscribe || !is_leaf) && !was_left_out(x, rows))
         add_action(x, CREATE, rows, NULL);
     if (t == NULL || t->kind != RELATION_TABLE || table_is_partitioned(t) == is_leaf)
         return;
@@ -208,12 +218,13 @@ static status make_plan(struct sql_context *c, UNUSED struct arena *a, void *cat
  * moved into a schema that is left out has. */
 static status read_source(struct catalog_follower *x)
 {
-    struct source_rows all = {.width = 1};
+    struct source_rows all = {.width = 2};
 
     TRY_RETURN(source_query(x->source, x->a, source_tables_sql, &x->rows));
-    TRY_RETURN(source_query(x->source, x->a, LASTING, &all));
+    TRY_RETURN(source_query(x->source, x->a, ALL_TABLES, &all));
     for (size_t i = 0; i < all.count; i++)
-        umap_put(&x->oids, oid_of(&all.cells[i]), x);
+        if (is_true(all.cells[2 * i + 1]))
+            umap_put(&x->oids, oid_of(&all.cells[2 * i]), x);
     return STATUS_OK;
 }
 
@@ -441,6 +452,29 @@ static status follow_once(struct catalog_follower *x, bool is_streaming)
     TRY_RETURN(run_actions(x, ADD_COLUMNS, DETACH));
     TRY_RETURN(source_query(x->source, x->a, "COMMIT", NULL));
     return is_streaming && !x->w->has_new_tables ? run_actions(x, DROP, ATTACH) : STATUS_OK;
+}
+
+status catalog_watch(struct apply_worker *w, struct source *s)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(w->env), NULL);
+    struct source_rows          all = {.width = 2};
+    struct umap                 left_out;
+    bool                        is_followed;
+
+    if (!subscription_is_migration(w->record))
+        return STATUS_OK;
+    TRY_RETURN(source_begin_transaction(s, a, NULL));
+    TRY_RETURN(ask(&(struct catalog_follower){w, s, .a = a}, IS_FOLLOWED, &is_followed));
+    if (is_followed)
+        TRY_RETURN(source_query(s, a, ALL_TABLES, &all));
+    TRY_RETURN(source_query(s, a, "COMMIT", NULL));
+    umap_init(&left_out, w->server->heap);
+    for (size_t i = 0; i < 2 * all.count; i += 2)
+        if (!is_true(all.cells[i + 1]) || umap_has(w->left_out, oid_of(&all.cells[i])))
+            umap_put(&left_out, oid_of(&all.cells[i]), w->left_out);
+    umap_deinit(w->left_out);
+    *w->left_out = left_out;
+    return STATUS_OK;
 }
 
 status catalog_follow(struct apply_worker *w, struct source *s, bool is_streaming,

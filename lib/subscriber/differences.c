@@ -291,6 +291,8 @@ void differences_main(struct env *env, void *worker)
 
         if (st_ok(st))
             st = compare_once(w, s);
+        if (st_ok(st))
+            st = catalog_watch(w, s);
         if (st_ok(st)) {
             pause_us = MAX(PAUSE_FACTOR * (env_mono_us(env) - began_us), (uint64_t)PAUSE_MIN_US);
             pause_us = MIN(pause_us, (uint64_t)PAUSE_MAX_US);

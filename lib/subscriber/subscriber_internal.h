@@ -44,6 +44,8 @@ struct apply_worker {
     progress_record      *progress;     /* newer than the stored one, but has only committed work */
     struct umap           tables;       /* OID -> subscribed_table * */
     struct umap           new_pairings; /* those of them that the open transaction must store */
+    /* A set: the source's tables that a migration has left out. It outlives the attempt. */
+    struct umap          *left_out;
     struct source_options source_options;
     struct standby       *standby; /* with follow_schema, once the primary has sent its catalog */
     uint64_t              standby_lsn;      /* the position of that catalog */
@@ -122,6 +124,8 @@ static inline bool subscription_is_migration(const subscription_record *r)
     return r->n_publications == 1 && strcmp(r->publications[0], "linera_migrate") == 0;
 }
 
+/* Update w->left_out, at every poll. */
+status MAY_YIELD catalog_watch(struct apply_worker *w, struct source *s) MUST_CHECK;
 /* Repeat the changes of a migration's source that can be followed. Some enable others, so call it again
  * after *has_changed. `s` is an ordinary connection. */
 status MAY_YIELD catalog_follow(struct apply_worker *w, struct source *s, bool is_streaming,

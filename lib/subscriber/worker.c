@@ -417,13 +417,16 @@ static status run_attempts(struct sql_server *server, void *job_run)
 {
     struct job_run *run = job_run;
     status          st = STATUS_OK;
+    struct umap     left_out;
 
+    umap_init(&left_out, server->heap);
     while (st_ok(st) && !env_cancelled(server->env)) {
         struct apply_worker w = {.subscriber = run->subscriber,
                                  .server = server,
                                  .env = server->env,
                                  .arena = arena_new(server->heap, NULL),
                                  .step = run->step,
+                                 .left_out = &left_out,
                                  .single_until_lsn = run->single_until_lsn,
                                  .differences.heap = server->heap};
 
@@ -440,6 +443,7 @@ static status run_attempts(struct sql_server *server, void *job_run)
         umap_deinit(&w.tables);
         arena_free(w.arena);
     }
+    umap_deinit(&left_out);
     return st;
 }
 

@@ -5,7 +5,7 @@ SELECT c.oid, n.nspname, c.relname, c.oid::regclass, c.relkind, pn.nspname, p.re
         ELSE EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indimmediate
             AND CASE c.relreplident WHEN 'd' THEN indisprimary WHEN 'i' THEN indisreplident END
             AND NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND attnum = ANY (indkey) AND attgenerated <> '')) END,
-    attname, attnum, attinhcount > 0, pg_current_wal_lsn() - '0/0'
+    attname, attnum, attinhcount > 0, c.oid < 'linera_migrate.state'::regclass, pg_current_wal_lsn() - '0/0'
 FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
     LEFT JOIN pg_inherits ON inhrelid = c.oid AND c.relispartition
     LEFT JOIN pg_class p ON p.oid = inhparent LEFT JOIN pg_namespace pn ON pn.oid = p.relnamespace
