@@ -176,7 +176,8 @@ pauses() { until_true 60 answers "$GREEN" "select count(*) from linera_catalog.s
     drained "$STANDBY" "$PRIMARY"
     at "$GREEN" 'alter user moved set linera.tenant = moved'
     at "$BLUE" 'alter user moved set linera.tenant = moved' 'drop user moved' "create user reports password 'secret'" \
-        'alter user reports set linera.tenant = zed' 'create user clerk' 'alter user clerk set linera.tenant = shop'
+        'alter user reports set linera.tenant = zed' 'create user clerk' 'alter user clerk set linera.tenant = shop' \
+        'create user leaver; alter user leaver set linera.tenant = shop' 'alter user leaver set linera.tenant = zed'
     at "$PRIMARY" 'grant select on t to zed'
     drained "$STANDBY" "$PRIMARY"
     answers "$GREEN" "select string_agg(concat(rolname, ':', rolcanlogin, rolpassword), ' ' order by rolname)

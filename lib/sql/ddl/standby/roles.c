@@ -428,7 +428,8 @@ static status follow_entries(struct standby_batch *b, const struct source_change
 
 /* A role is created before it joins its tenant, so it may have been copied. The copy is removed,
  * unless something uses it, or that tenant is here too. */
-static status leave_to_tenant(struct standby_batch *b, uint32_t oid, const struct role_desc *source)
+static status leave_to_tenant(struct standby_batch *b, uint32_t oid, const struct role_desc *before,
+                              const struct role_desc *source)
 {
     const struct role_desc *owner = source_lookup(b->s, OBJECT_ROLE, source->tenant_oid).role;
     uint32_t                owner_oid = 0;
@@ -436,6 +437,8 @@ static status leave_to_tenant(struct standby_batch *b, uint32_t oid, const struc
 
     if (owner != NULL && owner != source)
         TRY_RETURN(find_role(b, owner, &owner_oid));
+    if (role_tenant(before) != NULL) /* it leaves this tenant */
+        return owner_oid != 0 ? change_role(b, oid, before, source, true) : drop_role(b, oid);
     if (owner_oid != 0 || source->lineage != 0 || must_keep_access(b, oid))
         return STATUS_OK;
     TRY_RETURN(lock_role(b, oid, true, &local));
@@ -464,7 +467,7 @@ status role_follow(struct standby_batch *b, const struct source_change *c)
     is_own |= after->followed_cluster == s->own_cluster &&
               (before == NULL || after->followed_lsn != before->followed_lsn);
     if (is_of_other_tenant(s, after))
-        return oid == 0 || is_own ? STATUS_OK : leave_to_tenant(b, oid, after);
+        return oid == 0 || is_own ? STATUS_OK : leave_to_tenant(b, oid, before, after);
     if (c->oid == OID_ROLE_BOOTSTRAP && before != NULL && !is_own)
         TRY_RETURN(follow_entries(b, c));
     if (oid != 0)
