@@ -171,7 +171,7 @@ SELECT json_agg(m) FROM ({memberships} UNION ALL SELECT rolname, NULL FROM pg_ro
 
 --@ membership_findings: given the source's all_memberships. Roles belong to the cluster, so each side's memberships apply to the other's data.
 WITH theirs AS (SELECT * FROM json_to_recordset({1}::json) s (member text, role text))
-SELECT CASE WHEN EXISTS (TABLE linera_catalog.gc_windows) THEN 'change' ELSE 'warning' END, 'role ' || member,
+SELECT CASE WHEN EXISTS (TABLE linera_catalog.gc_windows) OR EXISTS ({chosen_tenant}) THEN 'change' ELSE 'warning' END, 'role ' || member,
     format('it becomes a member of %I, and so gets that role''s privileges in all databases of the target; revoke that at the source', role)
 FROM (TABLE theirs EXCEPT {memberships}) m WHERE role IN (SELECT rolname FROM pg_roles)
 UNION ALL SELECT 'change', 'role ' || member, format('it is a member of %I only at the target; revoke that there', role)

@@ -28,17 +28,20 @@ static status exclude(struct migration *m, struct migration_side *primary, const
     TRY_RETURN(RUN(primary, "is_chosen", name));
     if (side_is_true(primary, 0))
         return STATUS_OK;
-    if (!side_is_true(primary, 1))
+    bool at_primary = side_is_true(primary, 1), at_replica = false;
+
+    if (m->replica != NULL) {
+        TRY_RETURN(RUN(m->replica, "is_chosen", name));
+        at_replica = side_is_true(m->replica, 1);
+    }
+    if (!at_primary && !(at_replica && m->replica == &m->source))
         return status_hint(status_new(ST_UNDEFINED_OBJECT, "cannot leave out %s: the %s has none",
                                       name, primary->name),
                            "write the name without quotes, as \"migrate check\" prints it");
-    if (m->replica != NULL) {
-        TRY_RETURN(RUN(m->replica, "is_chosen", name));
-        if (side_is_true(m->replica, 1))
-            return status_hint(status_new(ST_WRONG_STATE, "cannot leave out %s: the %s has it",
-                                          name, m->replica->name),
-                               "to change what has moved, finish this migration and start another");
-    }
+    if (at_primary && at_replica)
+        return status_hint(status_new(ST_WRONG_STATE, "cannot leave out %s: the %s has it", name,
+                                      m->replica->name),
+                           "to change what has moved, finish this migration and start another");
     add_item(m, name);
     return STATUS_OK;
 }

@@ -53,7 +53,7 @@ struct migration {
     struct migration_side *primary, *replica;
     struct migration_side  extra;            /* a temporary third connection */
     const char            *choice;           /* see choice.sql; NULL: everything moves */
-    const char            *own_roles;        /* an array of those that sync may change */
+    const char            *own_roles;        /* an array of those that the migration has created */
     bool                   follows_schema;   /* see standby.c */
     bool                   is_undoing;       /* interrupts are ignored */
     uint64_t               failing_since_us; /* the stream; 0: it works */

@@ -19,7 +19,7 @@ struct repair {
     struct arena          *a;
     struct named_texts     of_primary;
     struct dump            wanted;
-    struct hmap            own_roles; /* the quoted names of those that the migration has created */
+    struct hmap            own_roles; /* the quoted names of those that may be changed */
     struct hmap            recreated; /* statements of `wanted` that have failed in place */
     /* Of one pass, by name. */
     struct hmap            differing, failed;
@@ -88,8 +88,8 @@ static bool is_own_role(struct repair *x, const char *sql, const char *pattern, 
     return has(&x->own_roles, rewrite(x->a, sql, pattern, name));
 }
 
-/* Roles also reach the replica's other databases. So only those of the migration are changed, and
- * none gets the privileges of a superuser or of another role. */
+/* Roles also reach the replica's other databases. So only those of the migration are changed, unless
+ * they are used there. None gets the privileges of a superuser or of another role. */
 static bool is_allowed(struct repair *x, const char *sql, bool is_undo)
 {
     if (matches(sql, "GRANT % TO %*"))
@@ -146,8 +146,9 @@ static status run(struct repair *x, const struct named_text *t, const char *sql,
 static status undo_all(struct repair *x, const struct dump *old)
 {
     for (const struct named_text *t = old->list.items + old->list.count; t-- > old->list.items;) {
-        if (!has(&x->differing, t->name) || has(&x->wanted.texts, t->text) ||
-            !is_allowed(x, t->text, true))
+        bool is_wanted = !has(&x->differing, t->name) || has(&x->wanted.texts, t->text);
+
+        if ((is_wanted && !has(&x->recreated, t->text)) || !is_allowed(x, t->text, true))
             continue;
         const char *new = counterpart(x, t->text, &x->wanted), *sql;
         struct alteration change;
@@ -353,6 +354,14 @@ static status change_objects(struct repair *x, struct difference **spellings)
 
 /* ---- the transaction ---- */
 
+static status add_own_roles(struct repair *x, struct migration_side *s, const char *const *step)
+{
+    TRY_RETURN(side_run(s, step));
+    for (int i = 0; i < PQntuples(s->result); i++)
+        put(x, &x->own_roles, arena_strdup(x->a, PQgetvalue(s->result, i, 0)));
+    return STATUS_OK;
+}
+
 /* A role that the replica lacks will be one of the migration's. *existing is an array of the others. */
 static status read_own_roles(struct repair *x, const char **existing)
 {
@@ -362,12 +371,8 @@ static status read_own_roles(struct repair *x, const char **existing)
     m->own_roles = side_copy_cell(&m->target, 0);
     TRY_RETURN(RUN(x->replica, "role_names"));
     *existing = side_copy_cell(x->replica, 0);
-    TRY_RETURN(RUN(m->primary, "own_roles", *existing, m->own_roles));
-    const PGresult *names = side_keep_result(m->primary);
-
-    for (int i = 0; i < PQntuples(names); i++)
-        put(x, &x->own_roles, PQgetvalue(names, i, 0));
-    return STATUS_OK;
+    TRY_RETURN(add_own_roles(x, x->replica, STEP("unshared_roles", m->own_roles)));
+    return add_own_roles(x, m->primary, STEP("new_roles", *existing, m->own_roles));
 }
 
 /* A dump for comparisons has no passwords, and without one a role may need no credentials. */

@@ -74,6 +74,12 @@ void schema_add_finding(struct migration *m, const char *sql, status st)
     else if (begins_with(sql, "CREATE EXTENSION "))
         finding_add_status(m, "error", title_of(m->arena, sql),
                            status_hint(st, "leave it out with --exclude-extension"), NULL);
+    else if (!is_dispensable(sql, st) && has_state(st, "42704") &&
+             begins_with(status_message(st), "role "))
+        finding_add_status(m, "error", title_of(m->arena, sql), st,
+                           arena_printf(m->arena,
+                                        "create that role at the %s, or give the object to another",
+                                        (m->replica != NULL ? m->replica : &m->target)->name));
     else if (!is_dispensable(sql, st))
         finding_add_status(m, "error", title_of(m->arena, sql), st, remedy(m));
     else if (!m->has_errors)

@@ -164,6 +164,27 @@ static status add_enum_values(struct migration *m)
     return side_execute_result(m->primary, m->replica);
 }
 
+/* It may have been left out under another name, or as a partition. Then no other copy exists. */
+static status need_no_unmoved_rows(struct migration *m)
+{
+    struct migration_side *s = &m->source;
+
+    TRY_RETURN(RUN(&m->target, "relation_names"));
+    TRY_RETURN(RUN(s, "find_unmoved", side_cell(&m->target, 0)));
+    const PGresult *queries = side_keep_result(s);
+
+    for (int i = 0; i < PQntuples(queries); i++) {
+        TRY_RETURN(side_query(s, PQgetvalue(queries, i, 0)));
+        if (PQntuples(s->result) > 0)
+            return status_hint(
+                status_new(ST_WRONG_STATE,
+                           "only the source has table %s, whose rows have never moved",
+                           side_cell(s, 0)),
+                "keep it there with --exclude-table, or drop it");
+    }
+    return STATUS_OK;
+}
+
 static status change_replica(struct migration *m, const struct difference *list, bool *has_changed)
 {
     struct migration_side *r = m->replica;
@@ -251,6 +272,8 @@ static status synchronize(struct migration *m)
         TRY_RETURN(findings_add(m->primary, STEP("missing_privileges")));
     TRY_RETURN(findings_need_no_errors(m));
     TRY_RETURN(side_need_publishable(m->primary));
+    if (m->replica == &m->source)
+        TRY_RETURN(need_no_unmoved_rows(m));
     TRY_RETURN(sync_definitions(&x, NULL));
     if (m->is_dry_run)
         return STATUS_OK;
@@ -267,8 +290,9 @@ static status synchronize(struct migration *m)
     if (status_code(st) == ST_WRONG_STATE)
         return status_hint(
             st,
-            "sync cannot apply this, such as a change of a role that it has not created, or a "
-            "password that it cannot read; repeat it at the %s, or give its name to --accept",
+            "sync cannot apply this, such as a change of a role that it has not created or that "
+            "another database uses, or a password that it cannot read; "
+            "repeat it at the %s, or give its name to --accept",
             m->replica->name);
     TRY_RETURN(st);
     return migration_remember(m, digest, "");

@@ -3,14 +3,24 @@
 --@ role_names: as an array
 SELECT array_agg(rolname) FROM pg_roles
 
---@ created_roles: given the earlier role_names, and the roles that the migration had created before; arrays of the new ones, and of all
+--@ created_roles: given the earlier role_names, and the roles that the migration had created before; arrays of the new ones, and of all.
+-- One that somebody else has dropped stays in the list, so that it is not created again.
 SELECT ARRAY(SELECT rolname FROM pg_roles WHERE rolname <> ALL ({1}::text[])),
-    ARRAY(SELECT rolname FROM pg_roles WHERE rolname <> ALL ({1}::text[]) OR rolname = ANY (nullif({2}, '')::text[]) ORDER BY 1)
+    ARRAY(SELECT rolname::text FROM pg_roles WHERE rolname <> ALL ({1}::text[]) OR rolname = ANY (nullif({2}, '')::text[])
+        UNION SELECT name FROM unnest(nullif({2}, '')::text[]) name WHERE name <> ALL ({1}::text[]) ORDER BY 1)
 
---@ own_roles: given the replica's role_names, and all created_roles; those, and the ones that the replica lacks
-SELECT quote_ident(rolname) FROM pg_roles WHERE rolname <> ALL ({1}::text[]) AND rolname !~ '^pg_' AND {arrives}
+--@ unshared_roles: given all created_roles; those that no other database uses. If some are used there, only those that this database uses.
+WITH RECURSIVE used (oid, is_here) AS (
+    SELECT refobjid, coalesce(nullif(dbid, 0), objid) = {this_database} FROM pg_shdepend
+        WHERE refclassid = 'pg_authid'::regclass AND (dbid <> 0 OR classid = 'pg_database'::regclass)
+    UNION SELECT member, is_here FROM used JOIN pg_auth_members ON roleid = used.oid),
+listed AS (SELECT rolname, bool_and(is_here) AS is_only_here FROM pg_roles LEFT JOIN used USING (oid)
+    WHERE rolname = ANY (nullif({1}, '')::text[]) GROUP BY rolname)
+SELECT quote_ident(rolname) FROM listed WHERE coalesce(is_only_here, NOT EXISTS (SELECT FROM listed WHERE NOT is_only_here))
+
+--@ new_roles: given the replica's role_names, and all created_roles
+SELECT quote_ident(rolname) FROM pg_roles WHERE rolname <> ALL ({1}::text[] || nullif({2}, '')::text[]) AND rolname !~ '^pg_' AND {arrives}
     AND (NOT rolsuper OR oid IN ({bare_roles}))
-UNION SELECT quote_ident(name) FROM unnest(nullif({2}, '')::text[]) name
 
 --@ copy_passwords: a generator for a superuser, given new roles, and a JSON array of the names of differences
 SELECT format('ALTER ROLE %I PASSWORD %L', rolname, CASE WHEN rolname IN {untrusted_roles} THEN {no_password} ELSE rolpassword END) FROM pg_authid
@@ -27,10 +37,16 @@ FROM ({chosen_tenant}) t (name), unnest({1}::text[]) role
 --@ left_out_names: an array
 SELECT ARRAY(SELECT coalesce(name, format('the object %s of %s', objid, classid::regclass)) FROM {left_out} o
     LEFT JOIN ({named} UNION ALL SELECT 'pg_class'::regclass, oid, 'relation ' || name FROM {table_names} t) n USING (classid, objid)
-    WHERE classid::regclass::text <> 'pg_trigger')
+    WHERE classid::regclass::text <> 'pg_trigger'
+    UNION ALL SELECT format('column %s.%I', attrelid::regclass, attname) FROM pg_attribute
+        WHERE attrelid IN {tables_left_out} AND attnum > 0 AND NOT attisdropped)
 
 --@ dropped_left_out: given the earlier left_out_names; one that no longer exists
 SELECT unnest({1}::text[]) EXCEPT SELECT unnest(({left_out_names})) ORDER BY 1 LIMIT 1
+
+--@ find_unmoved: given the primary's relation_names; for each other table that no command has fenced, a query that names it if it has rows
+SELECT format('SELECT %L FROM ONLY %s LIMIT 1', t.name, r.name) FROM {relations} r JOIN {table_names} t USING (oid)
+WHERE relkind = 'r' AND oid NOT IN (SELECT tgrelid FROM pg_trigger WHERE tgname = 'linera_migrate') AND r.name <> ALL ({1}::text[])
 
 --@ enum_values: a JSON object with an array for each type
 SELECT coalesce(json_object_agg(name, labels), json_build_object())

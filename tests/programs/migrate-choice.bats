@@ -197,6 +197,9 @@ leaves_out() {
         "create user stray; alter user stray set linera.tenant = 'other'"
     linera-admin tenant create shop
     linera-admin tenant create other
+    at "$SOURCE" 'grant pg_read_all_data to web'
+    refuses 'it becomes a member of pg_read_all_data' migrate check
+    at "$SOURCE" 'revoke pg_read_all_data from web'
     run -0 migrate check
     [[ $output == *'pg_shadow TO web'*'beyond the tenant'* ]]
     migrate start
@@ -262,4 +265,25 @@ leaves_out() {
     at "$TARGET" 'alter large object 1 owner to newcomer'
     refuses 'create that role at the source' migrate rollback --accept 'CREATE ROLE newcomer'
     answers "$SOURCE" "select encode(lo_get(1), 'escape'), length(lo_get(2))" 'old|0'
+}
+
+@test "a table that was left out neither moves nor is dropped by itself when it gets another name" {
+    postgres_shop
+    at "$SOURCE" "create domain email as text; create table cards (k int primary key, e email); insert into cards values (1, 'a');
+        create table audit (k int primary key) partition by list (k)"
+    migrate start --exclude-table cards --exclude-table audit
+    follows() { at "$SOURCE" "create table $1 (k int primary key)" && until_true 60 answers "$TARGET" "select to_regclass('$1')" "$1"; }
+    at "$SOURCE" 'create table audit1 partition of audit default; insert into audit values (1)'
+    follows first
+    at "$SOURCE" 'alter table cards rename to old_cards; alter table audit detach partition audit1'
+    follows second
+    answers "$TARGET" "select to_regclass('old_cards'), to_regclass('audit1')" '|'
+    migrate sync --exclude-table old_cards --exclude-table audit1
+    migrate cutover
+    at "$SOURCE" 'alter table old_cards rename to older_cards'
+    refuses 'public.older_cards, whose rows have never moved' migrate sync
+    migrate sync --exclude-table older_cards
+    at "$TARGET" "alter domain email add check (value <> '')"
+    refuses 'left out: column public.older_cards.e' migrate sync
+    answers "$SOURCE" 'table older_cards' '1|a'
 }

@@ -170,3 +170,27 @@ unstreamed="select (select string_agg(concat_ws(' ', oid, md5(lo_get(oid)), lomo
     migrate sync
     answers "$TARGET" "select pg_has_role('deploy', 'worker', 'usage'), pg_has_role('deploy', 'worker', 'member with admin option')" 't|t'
 }
+
+@test "sync gives no role back its access to another database" {
+    postgres_shop
+    at "$SOURCE" 'create role staff; create user fired in role staff; create user gone in role staff'
+    migrate start
+    lock_out() {
+        at "$1" 'create database other' 'grant create on database other to staff' 'alter user fired nologin; revoke staff from fired; drop user gone'
+        refuses 'sync cannot apply this' migrate sync
+        answers "$1" "select rolcanlogin, pg_has_role(oid, 'staff', 'member'), to_regrole('gone') from pg_roles where rolname = 'fired'" 'f|f|'
+    }
+    lock_out "$TARGET"
+    at "$TARGET" "alter user fired login; grant staff to fired; create user gone in role staff"
+    migrate cutover
+    lock_out "$SOURCE"
+}
+
+@test "sync recreates a table whose column in the middle goes with its type" {
+    postgres_shop
+    at "$SOURCE" "create type mood as enum ('sad'); create table u (k int primary key, m mood, v text); insert into u values (1, 'sad', 'x')"
+    migrate start
+    at "$SOURCE" "alter type mood rename value 'sad' to 'calm'"
+    syncs
+    answers "$TARGET" 'table u' '1|calm|x'
+}
