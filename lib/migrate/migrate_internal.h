@@ -170,9 +170,11 @@ const char        *difference_text(struct arena *a, const struct difference *d);
 void               differences_print(const struct migration *m, const struct difference *list);
 /* Prepend an element that has only a name, which is copied. */
 struct difference *difference_push(struct arena *a, struct difference *list, const char *name);
-void               differences_remove(struct difference **list, const char *name);
+/* The last result has a query for each table, which names it if it has rows. Run them. */
+status side_find_filled(struct migration_side *s, struct difference **tables) MUST_CHECK;
+void   differences_remove(struct difference **list, const char *name);
 /* Remove the objects that one side lacks. */
-void               differences_keep_shared(struct difference **list);
+void   differences_keep_shared(struct difference **list);
 /* The record is at the target. */
 status differences_record(struct migration *m, const struct difference *list) MUST_CHECK;
 status differences_remove_recorded(struct migration *m, struct difference **list) MUST_CHECK;

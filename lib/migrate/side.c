@@ -183,6 +183,19 @@ status side_execute_result(struct migration_side *from, struct migration_side *t
     return STATUS_OK;
 }
 
+status side_find_filled(struct migration_side *s, struct difference **tables)
+{
+    const PGresult *queries = side_keep_result(s);
+
+    *tables = NULL;
+    for (int i = PQntuples(queries) - 1; i >= 0; i--) {
+        TRY_RETURN(side_query(s, PQgetvalue(queries, i, 0)));
+        if (PQntuples(s->result) > 0)
+            *tables = difference_push(s->migration->arena, *tables, side_cell(s, 0));
+    }
+    return STATUS_OK;
+}
+
 status side_generate(struct migration_side *from, struct migration_side *to,
                      const char *const *step)
 {

@@ -76,18 +76,15 @@ status migration_update_choice(struct migration *m)
 
 static status need_empty_tables(struct migration_side *replica)
 {
-    TRY_RETURN(RUN(replica, "find_rows"));
-    const PGresult *queries = side_keep_result(replica);
+    struct difference *filled;
 
-    for (int i = 0; i < PQntuples(queries); i++) {
-        TRY_RETURN(side_query(replica, PQgetvalue(queries, i, 0)));
-        if (PQntuples(replica->result) > 0)
-            return status_hint(status_new(ST_WRONG_STATE,
-                                          "table %s must be copied, but has rows at the %s",
-                                          side_cell(replica, 0), replica->name),
-                               OFFER_SYNC);
-    }
-    return STATUS_OK;
+    TRY_RETURN(RUN(replica, "find_rows"));
+    TRY_RETURN(side_find_filled(replica, &filled));
+    if (filled == NULL)
+        return STATUS_OK;
+    return status_hint(status_new(ST_WRONG_STATE, "table %s must be copied, but has rows at the %s",
+                                  filled->name, replica->name),
+                       OFFER_SYNC);
 }
 
 static status subscribe(struct migration *m)

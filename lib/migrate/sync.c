@@ -47,19 +47,13 @@ static status empty_table(struct migration_side *s, const char *name)
 
 static status empty_unfollowed(struct migration *m)
 {
-    struct migration_side *r = m->replica;
+    struct difference *filled;
 
-    TRY_RETURN(RUN(r, "find_rows"));
-    const PGresult *queries = side_keep_result(r);
-
-    for (int i = 0; i < PQntuples(queries); i++) {
-        TRY_RETURN(side_query(r, PQgetvalue(queries, i, 0)));
-        const char *name = side_copy_cell(r, 0);
-
-        if (name[0] != '\0') {
-            TRY_RETURN(empty_table(r, name));
-            sync_report(m, arena_printf(m->arena, "rows of %s", name), "copy");
-        }
+    TRY_RETURN(RUN(m->replica, "find_rows"));
+    TRY_RETURN(side_find_filled(m->replica, &filled));
+    for (; filled != NULL; filled = filled->next) {
+        TRY_RETURN(empty_table(m->replica, filled->name));
+        sync_report(m, arena_printf(m->arena, "rows of %s", filled->name), "copy");
     }
     return STATUS_OK;
 }
@@ -167,22 +161,17 @@ static status add_enum_values(struct migration *m)
 /* It may have been left out under another name, or as a partition. Then no other copy exists. */
 static status need_no_unmoved_rows(struct migration *m)
 {
-    struct migration_side *s = &m->source;
+    struct difference *filled;
 
     TRY_RETURN(RUN(&m->target, "relation_names"));
-    TRY_RETURN(RUN(s, "find_unmoved", side_cell(&m->target, 0)));
-    const PGresult *queries = side_keep_result(s);
-
-    for (int i = 0; i < PQntuples(queries); i++) {
-        TRY_RETURN(side_query(s, PQgetvalue(queries, i, 0)));
-        if (PQntuples(s->result) > 0)
-            return status_hint(
-                status_new(ST_WRONG_STATE,
-                           "only the source has table %s, whose rows have never moved",
-                           side_cell(s, 0)),
-                "keep it there with --exclude-table, or drop it");
-    }
-    return STATUS_OK;
+    TRY_RETURN(RUN(&m->source, "find_unmoved", side_cell(&m->target, 0)));
+    TRY_RETURN(side_find_filled(&m->source, &filled));
+    if (filled == NULL)
+        return STATUS_OK;
+    return status_hint(status_new(ST_WRONG_STATE,
+                                  "only the source has table %s, whose rows have never moved",
+                                  filled->name),
+                       "keep it there with --exclude-table, or drop it");
 }
 
 static status change_replica(struct migration *m, const struct difference *list, bool *has_changed)
