@@ -227,7 +227,6 @@ grant set on parameter <<session_replication_role|log_min_duration_statement>> t
 -- unlogged tables
 create unlogged table @.t (k serial primary key, v text);
 insert into @.t (v) values ('?');
--- migrate: drop table @.t;
 
 -- temporary tables
 create temporary table brief (k int) on commit delete rows;
