@@ -106,15 +106,17 @@ leaks() { LINERA_BIN=${LINERA_BIN:-bin} "$ROOT/tests/diff/tenant-leaks" "$@" 3>&
     two_tenants --max-disk 8MiB
     as other 'create table t (k int, v text)'
     for remedy in 'delete from t where k > 10' 'truncate t' 'drop table t'; do
-        refuses 'disk quota of "acme" exceeded' fill acme
+        run -3 fill acme
+        [[ $output == *'disk quota of "acme" exceeded'*'Stored data takes '[78].*' MiB'* ]]
         is_below acme disk_bytes $((9 * MIB))
-        refute is_below acme disk_bytes $((7 * MIB))
+        tenant set acme --max-disk 2MiB # a flush compresses the rows, which would then fit
         for sql in "create table u as $(rows 500)" 'update t set k = k + 1' "create materialized view m as $(rows 500)"; do
             refuses 'disk quota' as acme "$sql"
         done
         as acme 'select count(*) from t'
         as other "insert into t $(rows 500)"
         as acme "$remedy"
+        tenant set acme --max-disk 8MiB
         as acme "create table if not exists t (k int, v text); insert into t $(rows 500)"
     done
 }
