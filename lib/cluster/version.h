@@ -34,6 +34,7 @@ enum { CLUSTER_VERSION_OLDEST = 5, CLUSTER_VERSION_NEWEST = 6 };
     X(ROW_GROUPS, 6, "SSTables with row groups")                                                   \
     X(LARGE_VALUES, 6, "large values apart from their rows")                                       \
     X(STANDBYS, 6, "a standby that follows its primary's schema")                                  \
+    X(UPKEEP, 6, "schedules, incremental refreshes and recorded outcomes")                         \
     X(RECORDED_MIGRATIONS, 6, "a record of the catalog's migrations")
 
 enum gate {

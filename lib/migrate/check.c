@@ -141,6 +141,7 @@ static status check_source(struct migration *m, bool is_starting, struct survey 
                         "decimal places; change those columns to numeric");
     }
     TRY_RETURN(findings_add(source, STEP("source_findings")));
+    TRY_RETURN(schedules_check(m));
     return findings_add(source, STEP("pause_findings"));
 }
 

@@ -194,6 +194,7 @@ static status reverse_stream(struct migration *m, bool has_compared)
     fprintf(stderr, "%s the stream\n", m->primary->is_one_way ? "ending" : "reversing");
     TRY_RETURN(migration_settle(m));
     TRY_RETURN(GENERATE(m->primary, "drop_triggers"));
+    TRY_RETURN(schedules_hand_over(m));
     if (!m->primary->is_one_way)
         TRY_RETURN(migration_drain(m));
     return migration_describe(m);

@@ -452,6 +452,16 @@ static status read_side(struct migration_side *s, struct named_texts *out)
     return STATUS_OK;
 }
 
+static void remove_cron_extension(struct difference **list)
+{
+    while (*list != NULL)
+        if ((*list)->source[0] == '\0' && strstr((*list)->name, "EXTENSION ") != NULL &&
+            find_word((*list)->name, STEP("pg_cron")) != NULL)
+            *list = (*list)->next;
+        else
+            list = &(*list)->next;
+}
+
 static status compare_once(struct migration *m, struct difference **out)
 {
     struct named_texts source, target;
@@ -460,6 +470,8 @@ static status compare_once(struct migration *m, struct difference **out)
     TRY_RETURN(read_side(&m->source, &source));
     TRY_RETURN(read_side(&m->target, &target));
     *out = differences_between(m->arena, &source, &target);
+    if (!m->source.is_linera) /* there it may be in another database (schedules.c) */
+        remove_cron_extension(out);
     hmap_init(&own_roles, arena_heap(m->arena));
     for (const struct difference *d = *out; d != NULL && m->follows_schema; d = d->next)
         if (matches(d->name, "CREATE ROLE %") && is_only_at_replica(m, d))

@@ -333,8 +333,19 @@ status migration_compare_rows(struct migration *m, bool samples) MUST_CHECK;
 
 /* ---- unstreamed.c ---- */
 
-/* Make the replica's unlogged tables and large objects equal to the primary's. */
+/* Make the replica's unlogged tables, large objects and jobs equal to the primary's. */
 status migration_complete_unstreamed(struct migration *m) MUST_CHECK;
+
+/* ---- schedules.c ---- */
+
+/* Add findings about the source's jobs. */
+status schedules_check(struct migration *m) MUST_CHECK;
+/* Replace the replica's jobs by the primary's. */
+status schedules_copy(struct migration *m) MUST_CHECK;
+/* After a change of the primary: stop all at the replica, and start them at the primary. */
+status schedules_hand_over(struct migration *m) MUST_CHECK;
+/* After a promotion. It cannot tell which other database is the lost primary. */
+status schedules_start_own(struct migration_side *s) MUST_CHECK;
 
 /* ---- rewrite.c; statements of a dump, without their terminators ---- */
 

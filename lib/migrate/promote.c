@@ -93,5 +93,6 @@ status migration_promote(struct migration *m)
     TRY_RETURN(GENERATE(s, "advance_sequences"));
     TRY_RETURN(RUN(s, "populated_views"));
     TRY_RETURN(GENERATE(s, "refresh_views", side_cell(s, 0)));
-    return migration_finish(m);
+    TRY_RETURN(migration_finish(m));
+    return schedules_start_own(s);
 }

@@ -116,6 +116,7 @@ static status complete(struct migration *m, bool has_large_objects, bool has_tab
 
 status migration_complete_unstreamed(struct migration *m)
 {
+    TRY_RETURN(schedules_copy(m));
     TRY_RETURN(migration_run_both(m, STEP("has_unstreamed")));
     bool has_large_objects = side_is_true(m->primary, 0) || side_is_true(m->replica, 0);
     bool has_tables = side_is_true(m->primary, 1);

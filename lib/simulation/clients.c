@@ -310,9 +310,11 @@ static void clients_main(struct env *env, void *arg)
     placement_begin(s, env);
     if (s->replicates)
         replication_begin(s, env);
+    if (s->o.upkeep)
+        upkeep_begin(s, env);
     work_describe(&s->work);
     s->tables_made = true;
-    s->clients_left = s->o.clients + s->replicates;
+    s->clients_left = s->o.clients + s->replicates + s->o.upkeep;
     for (size_t i = 0; i < s->o.clients; i++)
         simulation_spawn(env, "client", client_main, &s->clients[i]);
     for (size_t i = first_watcher(s); i < s->client_count; i++, s->clients_left++)

@@ -152,6 +152,7 @@ struct simulation_options {
     bool                   default_knobs; /* otherwise most seeds randomize them (base/knob.h) */
     bool                   traces;        /* see node_options; changes the run of a given seed */
     bool                   result_cache;  /* clients force it on, and read more often */
+    bool                   upkeep;        /* add the workload of upkeep.c */
     bool tenants; /* clients log in as a tenant, or as a role with another weight */
 };
 
@@ -180,14 +181,15 @@ struct simulation_families {
 };
 
 struct simulation_result {
-    bool        failed;                    /* a check failed; see `report` */
-    uint64_t    hash;                      /* of all events: the same for the same seed */
-    uint64_t    us;                        /* of virtual time */
-    const char *workload;                  /* the one that ran */
-    uint64_t    ok, refused, unknown;      /* client operations, by outcome */
-    uint64_t    faults;                    /* injected */
-    uint64_t    starts;                    /* of nodes */
-    uint64_t    jobs;                      /* that have run */
+    bool        failed;               /* a check failed; see `report` */
+    uint64_t    hash;                 /* of all events: the same for the same seed */
+    uint64_t    us;                   /* of virtual time */
+    const char *workload;             /* the one that ran */
+    uint64_t    ok, refused, unknown; /* client operations, by outcome */
+    uint64_t    faults;               /* injected */
+    uint64_t    starts;               /* of nodes */
+    uint64_t    jobs;                 /* that have run */
+    uint64_t    scheduled_runs, expired_rows;
     uint64_t    forwarded, forwarded_lost; /* transactions, as in struct sql_counters */
     uint64_t    elections;      /* after the tables were created, excluding lease transfers */
     uint64_t    placements;     /* changes of zone rules and localities, and of their tables */

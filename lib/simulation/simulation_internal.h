@@ -280,6 +280,11 @@ struct allowed_sources replication_sources(void);
 /* Create the subscription, and start fibers that count as one client. */
 void MAY_YIELD         replication_begin(struct simulation *s, struct env *env);
 
+/* ---- upkeep.c */
+
+/* Create the schedules, and start a fiber that counts as one client. */
+void MAY_YIELD upkeep_begin(struct simulation *s, struct env *env);
+
 /* ---- verify.c */
 
 /* Check the invariants that must always hold. */

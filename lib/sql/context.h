@@ -71,7 +71,8 @@ struct sql_settings {
     bool     no_seqscan, no_indexscan, no_bitmapscan;
     bool     no_rewrites;                                     /* linera.enable_rewrites = off */
     bool     no_bulk_deletes, no_large_chunks, no_list_walks; /* the same for linera.enable_... */
-    bool     no_regex_search, no_term_statistics;
+    bool     no_regex_search, no_term_statistics, no_incremental_refresh;
+    bool     requires_where; /* linera.require_where */
     bool     no_join_filters, no_adaptive_joins, no_right_joins, no_bulk_costs, no_subquery_cache;
     uint8_t  distribution, vectors; /* enum use_mode, of linera.distribution and linera.vectors */
     bool     forces_parallel;       /* force_parallel_mode */

@@ -211,6 +211,8 @@ enum session_signal { SIGNAL_CANCEL, SIGNAL_TERMINATE };
 struct planned;
 struct prepared;
 
+struct historical_read; /* statement/historical_read.h */
+
 struct sql_facts {
     /* See prepared_admit(). May be NULL. */
     status (*admit)(struct sql_context *c, const struct prepared *p, const struct planned *planned);
@@ -250,6 +252,8 @@ struct sql_facts {
      * DISK_FULL: a quota is exceeded. */
     void (*note_write)(struct sql_context *c, const struct table_desc *t);
     status (*MAY_YIELD check_quota)(struct sql_context *c);
+    /* Make the context read at that time, or in the present if it is NULL. May be NULL. */
+    void (*switch_time)(struct sql_context *c, struct historical_read *read);
     /* pg_current_wal_lsn(). */
     status (*MAY_YIELD log_position)(struct sql_context *c, uint64_t *out);
 };

@@ -88,6 +88,11 @@ static uint64_t xid_of_tick(uint64_t tick, uint64_t node)
     return round << 32 | (tick % XID_TICKS_PER_ROUND * XID_SLOTS + (node + shift) % XID_SLOTS);
 }
 
+uint64_t xid_floor_at(uint64_t wall_us)
+{
+    return wall_us / XID_TICK_US / XID_TICKS_PER_ROUND << 32;
+}
+
 /* Slow down a burst, so that the ids stay close to the clock. */
 static void MAY_YIELD await_xid(struct txn_system *s, uint64_t xid)
 {

@@ -108,6 +108,8 @@ enum { XID_SLOTS = 4096 };
 /* An id to show to clients. It is unique in the cluster, and above the ids that any node has issued
  * more than the clock offset earlier. Its low 32 bits are at least 3. */
 uint64_t txn_system_next_xid(struct txn_system *s);
+/* No id that is issued at that time or later is below this. */
+uint64_t xid_floor_at(uint64_t wall_us);
 
 /* Counters since startup. */
 struct txn_stats {

@@ -21,3 +21,9 @@ load diff
 @test "a subscriber follows a primary key under an ICU collation" { agrees streams --icu-locale en --seed 5 --rounds "$(short_or_full 1 5)"; }
 
 @test "random databases migrate from PostgreSQL and back, or check names the obstacle" { agrees migrations --seed 1 --rounds "$(short_or_full 3 20)"; }
+
+@test "a refreshed view equals its query as of the refresh" { agrees refreshes --rounds "$(short_or_full 5 40)"; }
+
+@test "undo by predicate agrees with a model, and keeps the writes of other tenants" { agrees undone-rows --rounds "$(short_or_full 10 100)"; }
+
+@test "pg_xact_status() is right after the gateway is killed" { agrees outcomes --kills "$(short_or_full 1 10)"; }

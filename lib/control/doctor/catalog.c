@@ -7,6 +7,7 @@
 #include "sql/ddl/salvage/orphans.h"
 #include "sql/session/session.h"
 #include "sql/statement/background.h"
+#include "sql/system/linera/upkeep.h"
 
 enum { NAMES_SHOWN = 10 };
 
@@ -42,6 +43,34 @@ static status name_orphans(struct sql_context *c, struct arena *a, struct facts 
             found.findings[i].statement != NULL)
             add_name(s->a, &names, salvage_describe(a, &found.findings[i]));
     s->orphans = names_text(s->a, names);
+    return STATUS_OK;
+}
+
+/* Only the SQLSTATE of a failure is shown, because its message may quote rows. */
+static status name_schedules(struct sql_context *c, struct arena *a, struct facts *s)
+{
+    struct names          failing = {0}, stopped = {0};
+    struct schedule_info *all;
+    size_t                count;
+
+    TRY_RETURN(schedules_describe(c, a, &all, &count));
+    for (const struct schedule_info *x = all; x < all + count; x++) {
+        const struct database_desc *d = catalog_peek_database(c->catalog, x->database_oid);
+
+        if (d == NULL || !x->is_active || d->is_standby || d->is_template)
+            continue;
+        const char *name = x->id.job != 0 ? arena_printf(a, "job %llu in database \"%s\"",
+                                                         (unsigned long long)x->id.job, d->name)
+                                          : arena_printf(a, "the %s of \"%s\" in database \"%s\"",
+                                                         x->kind, x->name, d->name);
+
+        if (!x->is_started)
+            add_name(s->a, &stopped, name);
+        else if (x->progress->failures > 0)
+            add_name(s->a, &failing, arena_printf(a, "%s (%s)", name, x->progress->sqlstate));
+    }
+    s->failing_schedules = names_text(s->a, failing);
+    s->stopped_schedules = names_text(s->a, stopped);
     return STATUS_OK;
 }
 
@@ -97,6 +126,7 @@ static status name_all(struct sql_context *c, struct arena *a, void *facts)
 {
     TRY_RETURN(name_orphans(c, a, facts));
     TRY_RETURN(name_mismatches(c, a, facts));
+    TRY_RETURN(name_schedules(c, a, facts));
     return name_old_tokens(c, a, facts);
 }
 
@@ -129,6 +159,26 @@ bool doctor_has_mismatches(const struct facts *s, struct finding *out)
         return false;
     out->what = arena_printf(s->a, "definitions contradict each other: %s", s->mismatches);
     out->advice = "drop the foreign key, partition link or identity, and add it again";
+    return true;
+}
+
+bool doctor_has_failing_schedules(const struct facts *s, struct finding *out)
+{
+    if (s->failing_schedules == NULL)
+        return false;
+    out->what = arena_printf(s->a, "the last run has failed for %s", s->failing_schedules);
+    out->advice =
+        "for the cause, in that database: " COMMAND("SELECT * FROM linera_catalog.schedules");
+    return true;
+}
+
+bool doctor_has_stopped_schedules(const struct facts *s, struct finding *out)
+{
+    if (s->stopped_schedules == NULL)
+        return false;
+    out->what = arena_printf(s->a, "nobody has started %s", s->stopped_schedules);
+    out->advice = "unless that database is a copy for inspection, run there: " COMMAND(
+        "SELECT linera_start_schedules()");
     return true;
 }
 

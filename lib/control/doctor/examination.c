@@ -86,6 +86,8 @@ static const struct rule {
     {"slot-lost", "warning", .of_slot = doctor_is_slot_lost},
     {"slot-behind", "warning", .of_slot = doctor_is_slot_behind},
     {"subscription-stopped", "warning", .of_job = doctor_is_subscription_stopped},
+    {"upkeep-failing", "warning", .of_cluster = doctor_has_failing_schedules},
+    {"upkeep-stopped", "note", .of_cluster = doctor_has_stopped_schedules},
     {"subscription-differs", "warning", .of_job = doctor_has_schema_differences},
     {"job-paused", "warning", .of_job = doctor_is_paused},
     {"job-failed", "warning", .of_job = doctor_has_failed},

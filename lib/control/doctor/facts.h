@@ -51,10 +51,11 @@ struct facts {
     struct backup_survey        backups;
     const char                 *lack_of_backups;      /* NULL: none, or not known */
     const char                 *old_tokens, *orphans; /* likewise */
-    const char                 *mismatches;           /* likewise: tables whose links disagree */
-    struct certs_survey         certificates;         /* empty without TLS */
-    bool                        has_gap;              /* between the ranges that were found */
-    bool                        lacks_quorum;         /* one of them does */
+    const char                 *failing_schedules, *stopped_schedules; /* likewise */
+    const char                 *mismatches;   /* likewise: tables whose links disagree */
+    struct certs_survey         certificates; /* empty without TLS */
+    bool                        has_gap;      /* between the ranges that were found */
+    bool                        lacks_quorum; /* one of them does */
     struct gaps                 gaps;
 
     const struct node_survey *surveys;

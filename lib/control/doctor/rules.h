@@ -55,7 +55,8 @@ node_rule doctor_begins_silent_region, doctor_is_displaced, doctor_was_copied, d
 cluster_rule doctor_finds_undeclared_machine, doctor_has_few_machines;
 
 /* catalog.c */
-cluster_rule doctor_has_orphans, doctor_has_mismatches, doctor_has_old_tokens;
+cluster_rule doctor_has_orphans, doctor_has_mismatches, doctor_has_old_tokens,
+    doctor_has_failing_schedules, doctor_has_stopped_schedules;
 
 /* stores.c */
 node_rule     doctor_has_slow_disk, doctor_is_silent_with_slow_disk, doctor_is_not_encrypted;

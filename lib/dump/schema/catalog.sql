@@ -14,9 +14,11 @@ absent_roles AS (SELECT objid AS oid FROM omitted WHERE classid = 'pg_authid'::r
 members AS (SELECT classid, objid FROM pg_depend WHERE deptype = 'e' UNION ALL TABLE omitted),
 extensions AS (SELECT e.* FROM pg_extension e, wanted
     WHERE everything AND oid >= 16384 AND oid NOT IN (SELECT objid FROM omitted WHERE classid = 'pg_extension'::regclass)),
+-- The relations of extensions whose contents are the user's.
+configurations AS (SELECT c.oid, c.oid::regclass::text AS name, relkind FROM extensions JOIN pg_class c ON c.oid = ANY (extconfig)),
 user_schemas AS (SELECT * FROM pg_namespace WHERE nspname !~ '^(pg_|(information_schema|linera_catalog|linera_restore)$)'
     AND oid NOT IN (SELECT objid FROM omitted WHERE classid = 'pg_namespace'::regclass)),
-schemas AS (SELECT s.* FROM user_schemas s, wanted WHERE everything),
+schemas AS (SELECT s.* FROM user_schemas s, wanted WHERE everything AND oid NOT IN (SELECT objid FROM members WHERE classid = 'pg_namespace'::regclass)),
 this_database AS (SELECT d.* FROM pg_database d, wanted WHERE coalesce(cardinality(tables), 0) = 0 AND datname = current_database()),
 -- A tenant's database is dumped without the roles of other tenants.
 neighbours AS (
@@ -287,8 +289,9 @@ SELECT sql FROM (
     UNION ALL SELECT 7, format('CREATE %sSEQUENCE %s AS %s %s', unlogged, name, seqtypid::regtype, options) FROM sequences WHERE NOT is_identity) s
 ORDER BY step, sql
 
---@ before: a function body may refer to objects that are created later
+--@ before: a function body may refer to objects that are created later. The setting also keeps schedules from starting.
 SELECT 'SET check_function_bodies = false' AS sql WHERE EXISTS (SELECT FROM routines)
+    OR EXISTS (SELECT FROM relations, unnest(reloptions) o WHERE o ~ '^(expire_column|refresh_interval)=')
 
 --@ sorted: types, tables, views, functions, operators and casts. Dependencies on casts are not recorded, so casts come first.
 SELECT * FROM (
@@ -448,10 +451,14 @@ SELECT oid AS id FROM large_objects ORDER BY oid
 SELECT oid AS id, name, coalesce(sql, '') AS sql FROM relations
     LEFT JOIN (SELECT attrelid, string_agg(quote_ident(attname), ', ' ORDER BY attnum) AS sql FROM columns WHERE attgenerated = '' GROUP BY 1) c
         ON attrelid = oid
-WHERE relkind = 'r' ORDER BY name
+WHERE relkind = 'r'
+UNION ALL SELECT oid, name, string_agg(quote_ident(attname), ', ' ORDER BY attnum) FROM configurations JOIN pg_attribute ON attrelid = oid
+    WHERE relkind = 'r' AND attnum > 0 AND NOT attisdropped AND attgenerated = '' GROUP BY 1, 2
+ORDER BY name
 
 --@ sequences
-SELECT oid AS id, name, quote_literal(name) AS sql FROM sequences ORDER BY name
+SELECT oid AS id, name, quote_literal(name) AS sql FROM sequences
+UNION ALL SELECT oid, name, quote_literal(name) FROM configurations WHERE relkind = 'S' ORDER BY name
 
 --@ after: indexes. An index that refers to other indexes comes after them, because they are older.
 SELECT name, pg_get_indexdef(indexrelid) AS sql FROM indexes

@@ -3,6 +3,7 @@
 #include "sql/access/role_set.h"
 #include "sql/access/securable.h"
 #include "sql/catalog/history/historical_view.h"
+#include "sql/catalog/internal.h"
 
 /* ---- roles ---- */
 
@@ -200,7 +201,13 @@ status access_check_function(struct catalog_view *v, uint32_t role, uint32_t oid
 bool policies_apply(const struct catalog_view *v, uint32_t role, const struct table_desc *t)
 {
     return t->row_security && !access_bypasses_rls(v, role) &&
-           (t->forces_row_security || !access_has_role(v, role, t->owner_oid));
+           ((t->forces_row_security && t->oid != v->unforced_table) ||
+            !access_has_role(v, role, t->owner_oid));
+}
+
+void access_unforce_policies(struct catalog_view *v, uint32_t table)
+{
+    v->unforced_table = table;
 }
 
 /* ---- lookups by name ---- */

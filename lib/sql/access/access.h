@@ -55,6 +55,8 @@ status access_check_owner(const struct catalog_view *v, uint32_t role, const str
 bool access_may_maintain(const struct catalog_view *v, uint32_t role, const struct table_desc *t);
 /* Whether the table's policies limit what `role` reads and writes. */
 bool policies_apply(const struct catalog_view *v, uint32_t role, const struct table_desc *t);
+/* In this view, FORCE ROW LEVEL SECURITY of the table has no effect. */
+void access_unforce_policies(struct catalog_view *v, uint32_t table);
 
 /* ---- anything else with an OID ---- */
 

@@ -141,7 +141,8 @@ static void find_function(const struct function *f, struct securable *s)
     if (slice_starts_with(slice_cstr(f->name), slice_cstr("pg_stat_reset")) ||
         strcmp(f->name, "lo_import") == 0 || strcmp(f->name, "lo_export") == 0 ||
         slice_starts_with(slice_cstr(f->name), slice_cstr("bt_index_")) ||
-        strcmp(f->name, "verify_heapam") == 0 ||
+        strcmp(f->name, "verify_heapam") == 0 || strcmp(f->name, "alter_job") == 0 ||
+        strcmp(f->name, "schedule_in_database") == 0 ||
         strcmp(f->name, "linera_crash") == 0 || /* these two are of test builds */
         strcmp(f->name, "linera_refuse_memory") == 0)
         s->initial = &closed_function;

@@ -208,7 +208,7 @@ static status bind_by_kind(struct scope *s, const PgQuery__Node *node)
     case NODE(SELECT_STMT):
         return bind_select(s, node->select_stmt);
     case NODE(INSERT_STMT):
-        return bind_insert(s, node->insert_stmt);
+        return bind_insert(s, node);
     case NODE(UPDATE_STMT):
         return bind_update(s, node->update_stmt);
     case NODE(DELETE_STMT):

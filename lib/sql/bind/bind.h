@@ -33,6 +33,8 @@ struct bind_params {
     struct bind_literals  *literals;      /* NULL: parse all literals */
     bool                   ignores_rules; /* the INSERT of COPY */
     struct bind_variables *variables;     /* for a statement in a routine; else NULL */
+    struct row_spool      *row_spools;    /* a list of those that the statement can name */
+    struct row_spool      *past_rows; /* out: the source of INSERT ... AS OF, still to be filled */
 };
 
 /* Bind one SELECT, VALUES, INSERT, UPDATE or DELETE, in `a`. `text` is the whole parsed text, from

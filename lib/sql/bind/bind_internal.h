@@ -261,7 +261,7 @@ status bind_grouping_call(struct scope *s, const PgQuery__GroupingFunc *n, struc
 status check_grouping(struct scope *s) MUST_CHECK;
 
 /* ---- modify.c, insert.c, conflict.c ---- */
-status bind_insert(struct scope *s, const PgQuery__InsertStmt *n) MUST_CHECK;
+status bind_insert(struct scope *s, const PgQuery__Node *node) MUST_CHECK;
 status bind_update(struct scope *s, const PgQuery__UpdateStmt *n) MUST_CHECK;
 status bind_delete(struct scope *s, const PgQuery__DeleteStmt *n) MUST_CHECK;
 status bind_merge(struct scope *s, const PgQuery__MergeStmt *n) MUST_CHECK;

@@ -4,6 +4,7 @@
 #include "sql/bind/bind_internal.h"
 #include "sql/bind/expressions/collate.h"
 #include "sql/bind/inheritance.h"
+#include "sql/bind/row_spool.h"
 #include "sql/bind/search_cycle.h"
 #include "sql/bind/rewrite/trigger.h"
 #include "sql/bind/expressions/sql_json.h"
@@ -378,6 +379,15 @@ static struct table_ref *cte_ref(struct scope *s, const char *name, int index, i
     return t;
 }
 
+static struct table_ref *computed_rows_ref(struct binder *b, const PgQuery__RangeVar *r)
+{
+    for (struct row_spool *set = b->params != NULL ? b->params->row_spools : NULL; set != NULL;
+         set = set->next)
+        if (r->schemaname[0] == '\0' && strcmp(r->relname, set->name) == 0)
+            return row_spool_ref(b->a, set);
+    return transition_table_ref(b, r);
+}
+
 static status bind_range_var(struct scope *s, const PgQuery__RangeVar *r, struct from_node **out)
 {
     const struct table_desc *d;
@@ -393,7 +403,7 @@ static status bind_range_var(struct scope *s, const PgQuery__RangeVar *r, struct
                              status_new(ST_FEATURE_NOT_SUPPORTED,
                                         "WITH query \"%s\" does not have a RETURNING clause",
                                         r->relname));
-    } else if ((t = transition_table_ref(s->b, r)) == NULL) {
+    } else if ((t = computed_rows_ref(s->b, r)) == NULL) {
         TRY_RETURN(find_relation(s, r, TABLE_LOCK_READ, &d));
         if (d->kind == RELATION_VIEW && d->virtual_table == NULL && !s->b->leaves_views)
             TRY_RETURN(view_ref(s, d, r->relname, &t));

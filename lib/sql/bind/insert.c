@@ -1,5 +1,8 @@
 #include "sql/bind/expressions/indirection.h"
 #include "sql/bind/literal_casts.h"
+#include "sql/bind/row_spool.h"
+#include "sql/bind/time_clause.h"
+#include "sql/parse/own_syntax.h"
 
 struct insert {
     const PgQuery__InsertStmt *n;
@@ -403,6 +406,55 @@ static status bind_from_select(struct scope *s, struct insert *in, const PgQuery
     return assign_from_source(s, in, q);
 }
 
+/* ---- INSERT ... SELECT ... AS OF ---- */
+
+/* The query is bound when it runs, in the catalog of its time. Today's usually gives the types of
+ * its parameters. */
+static status infer_past_params(struct scope *s, const struct insert *in,
+                                const struct own_syntax *own)
+{
+    struct query *q;
+    struct expr  *time;
+
+    if (own->time_param_count > 0)
+        TRY_RETURN(
+            bind_time_clause(s->b->c, s->b->a, own->time, s->b->text.data, s->b->params, &time));
+    status st = bind_query_node(s->b, NULL, in->n->select_stmt, false, CLAUSE_OTHER, &q);
+
+    if (status_code(st) != ST_UNDEFINED_TABLE && status_code(st) != ST_UNDEFINED_COLUMN)
+        return st;
+    st_clear(st);
+    return STATUS_OK;
+}
+
+static status bind_past_source(struct scope *s, struct insert *in, const struct own_syntax *own)
+{
+    struct bind_params *params = s->b->params;
+    struct scope       *inner = scope_new(s->b, s, QUERY_SELECT);
+    struct row_spool   *rows = row_spool_new(s->b->a, "past_rows", in->count);
+
+    if (params == NULL || params->are_literals || in->n->with_clause != NULL)
+        return status_hint(
+            binder_unsupported(s->b, -1, "AS OF SYSTEM TIME is not supported in this INSERT"),
+            "Put WITH inside the query, after the target's columns.");
+    if (own->param_count > 0)
+        TRY_RETURN(infer_past_params(s, in, own));
+    TRY_RETURN(match_count(s, in, in->count, -1));
+    for (size_t i = 0; i < in->count; i++) {
+        if (in->parts[i] != NULL)
+            return binder_unsupported(s->b, in->locations[i],
+                                      "a query with AS OF SYSTEM TIME must fill whole columns");
+        TRY_RETURN(check_given(s, in, in->columns[i], false));
+        row_spool_add_column(rows, in->columns[i]->name, in->columns[i]->type, 0);
+    }
+    params->past_rows = rows;
+    TRY_RETURN(add_to_from(inner, row_spool_ref(s->b->a, rows), &inner->q->from));
+    for (size_t i = 0; i < in->count; i++)
+        query_add_target(inner, scope_item_column(inner, &inner->items[0], (int)i + 1, 0, -1),
+                         rows->names[i], false);
+    return assign_from_source(s, in, inner->q);
+}
+
 /* ---- the statement ---- */
 
 static bool is_plain_values(const PgQuery__Node *n)
@@ -476,16 +528,18 @@ status bind_merge_insert(struct scope *s, const PgQuery__MergeWhenClause *n,
     return make_assignments(s, &in, out, out_count);
 }
 
-NOINLINE status bind_insert(struct scope *s, const PgQuery__InsertStmt *n)
+NOINLINE status bind_insert(struct scope *s, const PgQuery__Node *node)
 {
-    struct insert in = {.n = n};
+    const PgQuery__InsertStmt *n = node->insert_stmt;
+    struct insert              in = {.n = n};
 
     TRY_RETURN(bind_with(s, n->with_clause));
     TRY_RETURN(bind_target_relation(s, n->relation));
     in.table = s->q->tables[s->named_table]->table;
     TRY_RETURN(find_columns(s, &in));
     in.table = s->target_desc;
-    TRY_RETURN(bind_source(s, &in));
+    TRY_RETURN(own_syntax_is(node, OWN_AS_OF_SOURCE) ? bind_past_source(s, &in, own_syntax_of(node))
+                                                     : bind_source(s, &in));
     TRY_RETURN(make_assignments(s, &in, &s->q->assignments, &s->q->assignment_count));
     /* Only now do the new row's columns become visible, because the source must not see them. */
     TRY_RETURN(scope_add_item(s, s->named_table));

@@ -34,6 +34,7 @@ struct join_column;
 struct rule_desc;     /* catalog/rule.h */
 struct record_shape;  /* types/container/record.h */
 struct grouping_item; /* grouping_sets.h */
+struct row_spool;     /* row_spool.h */
 struct search_cycle;  /* search_cycle.h */
 
 /* One of the functions of a FROM item. */
@@ -65,6 +66,7 @@ struct table_ref {
     /* FUNCTION: EXPR_CALL or EXPR_SET_CALL. RELATION: TABLESAMPLE (func/sample.h), or NULL. */
     struct expr             *function;
     const struct function_item *function_items; /* FUNCTION: one for each function */
+    struct row_spool           *row_spool;      /* FUNCTION: what it reads, or NULL */
     bool                several_functions;      /* ROWS FROM: `function` is an EXPR_ROW of them */
     bool                with_ordinality;
     struct expr      ***values; /* VALUES: rows of column_count expressions */

@@ -109,6 +109,9 @@ status catalog_lock_by_name(struct catalog_view *v, const char *schema, const ch
 status catalog_lock_by_oid(struct catalog_view *v, uint32_t oid, enum table_lock_mode lock_mode,
                            const struct table_desc **out) MUST_CHECK;
 
+/* Whether the transaction holds TABLE_LOCK_WRITE or more, and so may have written to the table. */
+bool catalog_is_locked_for_writing(const struct catalog_view *v, uint32_t oid);
+
 /* Checks whether `role` may lock `t`. `index` is the requested name if it names an index, else
  * NULL. Called both before and after the wait for the lock; must not yield. */
 typedef status   table_lock_guard(const struct catalog_view *v, uint32_t role,

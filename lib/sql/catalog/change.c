@@ -17,6 +17,7 @@
 #include "sql/catalog/placement/row_regions.h"
 #include "sql/catalog/policy.h"
 #include "sql/catalog/named/types.h"
+#include "sql/catalog/upkeep/records.h"
 #include "sql/catalog/versions.h"
 #include "sql/catalog/named/collation.h"
 #include "sql/catalog/temporary.h"
@@ -198,6 +199,7 @@ static status before_commit(void *arg)
     TRY_RETURN(standby_check_commit(v));
     TRY_RETURN(catalog_validate_changes(v));
     TRY_RETURN(windows_follow_changes(v));
+    TRY_RETURN(upkeep_follow_changes(v));
     TRY_RETURN(placement_follow_changes(v));
     TRY_RETURN(statement_log_finish(v));
     return journal_write(v);

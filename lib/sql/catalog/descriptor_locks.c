@@ -437,6 +437,13 @@ status view_lock_version(struct catalog_view *v, uint32_t oid, enum table_lock_m
     return st;
 }
 
+bool catalog_is_locked_for_writing(const struct catalog_view *v, uint32_t oid)
+{
+    const struct table_lock *h = umap_get(&v->locked, object_key(OBJECT_TABLE, oid));
+
+    return h != NULL && h->object != NULL && h->lock_mode >= TABLE_LOCK_WRITE;
+}
+
 bool view_holds_current(const struct catalog_view *v, uint32_t oid)
 {
     const struct table_lock *h = umap_get(&v->locked, object_key(OBJECT_TABLE, oid));

@@ -143,13 +143,14 @@ struct catalog_view {
     struct object    **pins;          /* references to release when the view closes */
     size_t             pin_count, pin_capacity;
     bool               hooked;
-    struct table_duty *duties;        /* catalog_before_commit() */
-    bool               sees_all;      /* tenant.h */
-    bool               validated;     /* the cache was current at some point in this statement */
-    bool               is_first;      /* it creates the descriptors of a new store */
-    bool               has_adopted;   /* a table: cache/migrated.h */
-    uint64_t           job;           /* catalog_view_act_for() */
-    bool               heeds_standby; /* replication/standby.h */
+    struct table_duty *duties;         /* catalog_before_commit() */
+    bool               sees_all;       /* tenant.h */
+    bool               validated;      /* the cache was current at some point in this statement */
+    bool               is_first;       /* it creates the descriptors of a new store */
+    bool               has_adopted;    /* a table: cache/migrated.h */
+    uint64_t           job;            /* catalog_view_act_for() */
+    uint32_t           unforced_table; /* access_unforce_policies() */
+    bool               heeds_standby;  /* replication/standby.h */
     bool               has_put_positions; /* standby_put_position() */
     uint32_t           changed_database;  /* likewise: its fence must not precede the commit */
     bool               lets_writers_in;

@@ -24,7 +24,8 @@ static status drop_any(const struct ddl *d, const PgQuery__DropStmt *s)
 {
     status st;
 
-    TRY_RETURN(extension_drop_views(d, s));
+    if (s->remove_type == PG_QUERY__OBJECT_TYPE__OBJECT_EXTENSION)
+        return extension_drop(d, s);
     st = routine_drop(d, s);
     if (st == STATUS_NO_DATA)
         st = operator_drop(d, s);

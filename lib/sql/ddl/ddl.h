@@ -27,8 +27,9 @@ struct ddl_hooks {
     /* events/firing.h; NULL: no event trigger waits for the end of the statement. One that does can
      * still reject it, so only CONCURRENTLY then starts a job. */
     struct ddl_events *events;
-    bool               tiny_jobs; /* for tests: always use a job, with a few rows per step */
-    uint32_t resume; /* ddl_result.resume of the previous transaction; 0: this is the first */
+    bool     is_upkeep; /* the scheduler runs it: REFRESH blocks readers only if it must */
+    bool     tiny_jobs; /* for tests: always use a job, with a few rows per step */
+    uint32_t resume;    /* ddl_result.resume of the previous transaction; 0: this is the first */
 };
 
 struct ddl_result {

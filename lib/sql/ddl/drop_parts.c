@@ -8,6 +8,7 @@
 #include "sql/ddl/online/online.h"
 #include "sql/ddl/privileges/privileges.h"
 #include "sql/ddl/trigger.h"
+#include "sql/ddl/upkeep.h"
 #include "sql/ddl/view.h"
 #include "sql/table/table.h"
 #include "sql/ddl/privileges/policy.h"
@@ -129,6 +130,7 @@ static status drop_column(const struct ddl *d, uint32_t table, uint32_t column)
         return STATUS_OK;
     TRY_RETURN(by_row_keep_column(t, (int16_t)column, "drop"));
     c = &t->columns[column - 1];
+    TRY_RETURN(upkeep_follow_column(d, t, c->name, NULL));
     *c = (struct column_desc){.number = c->number,
                               .type = builtin_storage_type(c->type),
                               .typmod = c->typmod,

@@ -430,8 +430,8 @@ status table_set_on_commit(struct table_desc *t, PgQuery__OnCommitAction action)
 void   relation_set_persistence(const struct ddl *d, const PgQuery__RangeVar *rv,
                                 struct table_desc *t);
 status ddl_create_table(const struct ddl *d, const PgQuery__Node *n) MUST_CHECK;
-/* Row `at` of a query's result, as a new row of such a table. It borrows from the batch. */
-void   table_row_of_batch(const struct batch *b, size_t at, struct table_row *row);
+/* A live row of a query's result, as a new row of such a table. It borrows from the batch. */
+void   table_row_of_batch(const struct batch *b, size_t position, struct table_row *row);
 /* The columns of a table that a query fills. */
 status table_columns_of_query(const struct ddl *d, const PgQuery__IntoClause *into,
                               const struct query *q, struct table_desc *t) MUST_CHECK;

@@ -1,9 +1,10 @@
 /* CREATE and REFRESH MATERIALIZED VIEW. Both run the stored query as the view's owner, into storage
  * that is private to the transaction. That storage then replaces the old one. With CONCURRENTLY it
  * is compared with the old one instead, so that readers are not blocked and only changed rows are
- * written. */
+ * written. REFRESH first tries to do with the changes of the tables (refresh/refresh.h). */
 #include "sql/bind/fixed_context.h"
 #include "sql/catalog/replication/standby.h"
+#include "sql/ddl/refresh/refresh.h"
 #include "sql/ddl/shards.h"
 #include "sql/ddl/view.h"
 
@@ -30,6 +31,7 @@ struct refresh {
     struct side       old, new_;
     struct arena     *scratch; /* of one row */
     uint64_t          row_count;
+    const char       *obstacle; /* to an incremental refresh; NULL: there was none */
 };
 
 static status side_open(const struct refresh *r, const struct table_desc *t, struct side *out)
@@ -92,7 +94,7 @@ static status insert_batch(struct refresh *r, const struct batch *b)
 
     ASSERT(b->column_count == table_layout_of(r->new_.table)->column_count);
     for (size_t i = 0; i < batch_live_count(b); i++) {
-        table_row_of_batch(b, batch_live_row(b, i), row);
+        table_row_of_batch(b, i, row);
         arena_reset(r->scratch);
         TRY_RETURN(r->key_position != 0 ? insert_distinct(r) : table_insert(r->new_.table, row));
         r->row_count++;
@@ -296,14 +298,6 @@ static status write_differences(struct refresh *r, const struct table_desc *befo
     return txn_defer_end(r->d->c->txn, delete_and_insert(r));
 }
 
-static bool can_match_rows(const struct index_desc *x)
-{
-    for (size_t i = 0; i < x->part_count; i++)
-        if (x->parts[i].column == 0)
-            return false;
-    return x->unique && x->state == INDEX_PUBLIC && x->predicate_text == NULL;
-}
-
 static status find_key(const struct ddl *d, const struct table_desc *t, bool skips_data,
                        size_t *position)
 {
@@ -314,7 +308,7 @@ static status find_key(const struct ddl *d, const struct table_desc *t, bool ski
         return status_new(ST_SYNTAX_ERROR,
                           "CONCURRENTLY and WITH NO DATA options cannot be used together");
     for (*position = 1; *position < t->index_count; ++*position)
-        if (can_match_rows(&t->indexes[*position]))
+        if (refresh_can_match_rows(&t->indexes[*position]))
             return STATUS_OK;
     return status_hint(status_new(ST_WRONG_STATE,
                                   "cannot refresh materialized view \"%s\" concurrently",
@@ -335,31 +329,47 @@ static status refuse_setting(struct sql_context *c, slice name, slice value, boo
                       SLICE_FMT(name));
 }
 
-/* Fill the new storage of `t`. If there is a key, then update `before` to match it. The owner's
- * query must not use the privileges of the refreshing role, or change its session. */
-static status populate(struct refresh *r, const struct table_desc *before,
-                       const struct table_desc *t)
+/* Fill the new storage of `t`. If there is a key, then update `before` to match it. */
+static status fill(struct refresh *r, const struct table_desc *before, const struct table_desc *t)
+{
+    r->scratch = arena_new(arena_heap(r->d->a), r->d->c->account);
+    status st = r->key_position != 0 ? write_differences(r, before, t) : run_query(r, t);
+
+    table_close(r->old.table);
+    table_close(r->new_.table);
+    arena_free(r->scratch);
+    catalog_note_changes(r->d->v, t->oid, r->row_count, 0);
+    TRY_RETURN(st);
+    return refresh_note_full(r->d, r->key_position != 0 ? before : t, r->obstacle, r->row_count);
+}
+
+static status update(struct refresh *r, UNUSED const struct table_desc *before,
+                     const struct table_desc *t)
+{
+    return refresh_incrementally(r->d, t, r->key_position == 0, &r->obstacle);
+}
+
+/* The owner's query must not use the privileges of the refreshing role, or change its session. */
+static status as_owner(struct refresh *r, const struct table_desc *before,
+                       const struct table_desc *t,
+                       status (*work)(struct refresh *, const struct table_desc *before,
+                                      const struct table_desc *t))
 {
     struct sql_context *c = r->d->c;
     struct actor        user = ddl_act_for(r->d, t);
     status (*setting_set)(struct sql_context *, slice, slice, bool) = c->setting_set;
-    status st;
 
     c->setting_set = refuse_setting;
-    r->scratch = arena_new(arena_heap(r->d->a), c->account);
-    st = r->key_position != 0 ? write_differences(r, before, t) : run_query(r, t);
-    table_close(r->old.table);
-    table_close(r->new_.table);
-    arena_free(r->scratch);
+    status st = work(r, before, t);
+
     c->setting_set = setting_set;
     ddl_act_again(r->d, user);
-    catalog_note_changes(r->d->v, t->oid, r->row_count, 0);
     return st;
 }
 
 status ddl_create_materialized(const struct ddl *d, const PgQuery__CreateTableAsStmt *s)
 {
-    struct refresh     r = {.d = d};
+    struct refresh     r = {.d = d, .obstacle = "the view was created"};
     struct table_desc *t;
     struct query      *q;
     bool               taken;
@@ -387,7 +397,7 @@ status ddl_create_materialized(const struct ddl *d, const PgQuery__CreateTableAs
     TRY_RETURN(catalog_put_table(d->v, t));
     if (t->is_unpopulated)
         return STATUS_OK;
-    TRY_RETURN(populate(&r, NULL, t));
+    TRY_RETURN(as_owner(&r, NULL, t, fill));
     *d->result = (struct ddl_result){.tag = "SELECT", .has_rows = true, .rows = r.row_count};
     return STATUS_OK;
 }
@@ -397,9 +407,10 @@ status ddl_refresh(const struct ddl *d, const PgQuery__RefreshMatViewStmt *s)
     struct refresh           r = {.d = d};
     const struct table_desc *before;
     struct table_desc       *t;
+    bool spares_readers = s->concurrent || (d->hooks != NULL && d->hooks->is_upkeep);
 
     TRY_RETURN(ddl_lock_to_maintain(
-        d, s->relation, WANT_ANY, s->concurrent ? TABLE_LOCK_EXTEND : TABLE_LOCK_CHANGE, &before));
+        d, s->relation, WANT_ANY, spares_readers ? TABLE_LOCK_EXTEND : TABLE_LOCK_CHANGE, &before));
     if (!relation_is_materialized(before))
         return ddl_unsupported("\"%s\" is not a materialized view", before->name);
     TRY_RETURN(standby_check_write(d->v, before));
@@ -407,12 +418,19 @@ status ddl_refresh(const struct ddl *d, const PgQuery__RefreshMatViewStmt *s)
         TRY_RETURN(find_key(d, before, s->skip_data, &r.key_position));
     TRY_RETURN(ddl_refuse_in_use(d, before, d->result->tag));
     facts_note_relation(d->c, before->oid, true);
+    if (!s->skip_data) {
+        TRY_RETURN(as_owner(&r, NULL, before, update));
+        if (r.obstacle == NULL)
+            return STATUS_OK;
+    }
+    if (spares_readers && !s->concurrent)
+        TRY_RETURN(catalog_lock_by_oid(d->v, before->oid, TABLE_LOCK_CHANGE, &before));
     t = table_desc_copy(d->a, before, 0);
     TRY_RETURN(catalog_new_storage(d->v, t));
     t->is_unpopulated = s->skip_data;
     TRY_RETURN(storage_is_new(d, t));
     if (!s->skip_data)
-        TRY_RETURN(populate(&r, before, t));
+        TRY_RETURN(as_owner(&r, before, t, fill));
     if (s->concurrent)
         return table_wipe(d->c, t, SIZE_MAX);
     TRY_RETURN(catalog_put_table(d->v, t));

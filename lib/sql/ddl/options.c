@@ -1,6 +1,6 @@
 /* WITH (...) of tables and indexes. PostgreSQL's storage parameters are validated but have no
  * effect, because there are no pages and no vacuum to tune. Only our own "shards" and "gc_window",
- * and the "lists" of ivfflat, have an effect. */
+ * those of upkeep.h, and the "lists" of ivfflat have an effect. */
 #include "sql/ddl/internal.h"
 #include "sql/ddl/history/gc_window.h"
 
@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "range/shard.h"
+#include "sql/ddl/upkeep.h"
 
 enum option_kind { OPTION_BOOL, OPTION_INT, OPTION_REAL, OPTION_BOOL_OR_AUTO };
 
@@ -144,8 +145,9 @@ static status check_one(const struct ddl *d, const PgQuery__DefElem *e, enum opt
             return ddl_unsupported("tables declared WITH OIDS are not supported");
         return STATUS_OK;
     }
-    if (owner == OPTIONS_OF_TABLE && !given(e->defnamespace) && ddl_equal(e->defname, WINDOW_NAME))
-        return STATUS_OK; /* gc_window.c checks it */
+    if (owner == OPTIONS_OF_TABLE && !given(e->defnamespace) &&
+        (ddl_equal(e->defname, WINDOW_NAME) || is_upkeep_option(e->defname)))
+        return STATUS_OK; /* table_options_change() checks it */
     o = find(e->defname, owner);
     if (o == NULL || (given(e->defnamespace) && ddl_equal(o->name, "shards")))
         return status_new(ST_INVALID_PARAMETER_VALUE, "unrecognized parameter \"%s\"", e->defname);
@@ -245,6 +247,8 @@ void relation_put_option(const struct ddl *d, struct table_desc *t, const char *
 status table_options_change(const struct ddl *d, struct table_desc *t,
                             PgQuery__Node *const *options, size_t count, bool sets)
 {
+    bool changes_upkeep = false;
+
     for (size_t i = 0; i < count; i++) {
         const PgQuery__DefElem *e = options[i]->def_elem;
 
@@ -257,6 +261,7 @@ status table_options_change(const struct ddl *d, struct table_desc *t,
                             !sets            ? NULL
                             : e->arg == NULL ? "true"
                                              : defelem_text(d, e));
+        changes_upkeep |= is_upkeep_option(e->defname);
     }
-    return STATUS_OK;
+    return changes_upkeep ? upkeep_follow_options(d, t) : STATUS_OK;
 }

@@ -1,6 +1,7 @@
 /* ALTER ... RENAME and SET SCHEMA. */
 #include "sql/ddl/named/publication.h"
 #include "sql/ddl/trigger.h"
+#include "sql/ddl/upkeep.h"
 #include "sql/ddl/view.h"
 #include "sql/ddl/named/named.h"
 #include "sql/ddl/privileges/policy.h"
@@ -137,6 +138,7 @@ status relation_rename_column(const struct ddl *d, uint32_t oid, const char *fro
     if (t->kind == RELATION_TABLE)
         keep_index_names(t, c->number);
     c->name = to;
+    TRY_RETURN(upkeep_follow_column(d, t, from, to));
     if (t->kind == RELATION_TABLE)
         TRY_RETURN(rename_texts(d, before, t));
     TRY_RETURN(publications_follow_names(d, before, t));

@@ -1,14 +1,18 @@
 /* CREATE TABLE ... AS and SELECT ... INTO: create a table and fill it from a query. */
 #include "sql/ddl/internal.h"
 #include "sql/bind/expressions/collate.h"
+#include "sql/bind/row_spool.h"
 #include "sql/ddl/shards.h"
 
 #include "sql/catalog/placement/storage_ids.h"
 #include "sql/catalog/statistics.h"
 #include "sql/facts.h"
 #include "sql/eval/eval.h"
+#include "sql/parse/own_syntax.h"
+#include "sql/statement/past_rows.h"
 #include "sql/table/table.h"
 #include "sql/statement/runner.h"
+#include "sql/types/user.h"
 #include "sql/write/row_log.h"
 
 status table_columns_of_query(const struct ddl *d, const PgQuery__IntoClause *into,
@@ -49,12 +53,9 @@ status table_columns_of_query(const struct ddl *d, const PgQuery__IntoClause *in
     return STATUS_OK;
 }
 
-void table_row_of_batch(const struct batch *b, size_t at, struct table_row *row)
+void table_row_of_batch(const struct batch *b, size_t position, struct table_row *row)
 {
-    for (size_t k = 0; k < b->column_count; k++) {
-        row->nulls[k] = b->columns[k].may_be_null && b->columns[k].nulls[at];
-        row->values[k] = b->columns[k].values[at];
-    }
+    batch_read_row(b, position, row->values, row->nulls);
     row->key = SLICE_EMPTY;
 }
 
@@ -70,7 +71,7 @@ static status insert_batch(void *arg, const struct batch *b)
     struct table_row   *row = &to->row;
 
     for (size_t i = 0; i < batch_live_count(b); i++) {
-        table_row_of_batch(b, batch_live_row(b, i), row);
+        table_row_of_batch(b, i, row);
         TRY_RETURN(table_insert(to->table, row));
         TRY_RETURN(row_log_insert(to->c, to->table, row));
     }
@@ -119,6 +120,7 @@ static status fill(const struct ddl *d, struct prepared *p, const PgQuery__Node 
     const struct table_layout *layout;
     struct destination         to = {.c = d->c};
     struct runner              r;
+    bool                       is_insert = statement_is(p->node, STATEMENT_INSERT);
     status                     st;
 
     runner_init(&r, d->c, p, d->c->account);
@@ -136,8 +138,9 @@ static status fill(const struct ddl *d, struct prepared *p, const PgQuery__Node 
     table_row_init(layout, d->a, &to.row);
     if (r.instrument)
         TRY(st, d->hooks->measured(d->hooks->measured_arg, &r, false), out);
-    TRY(st, runner_run(&r, insert_batch, &to, &d->result->rows), out);
-    catalog_note_changes(d->v, t->oid, d->result->rows, (int64_t)d->result->rows);
+    TRY(st, runner_run(&r, is_insert ? NULL : insert_batch, &to, &d->result->rows), out);
+    if (!is_insert)
+        catalog_note_changes(d->v, t->oid, d->result->rows, (int64_t)d->result->rows);
     if (r.instrument)
         st = d->hooks->measured(d->hooks->measured_arg, &r, true);
 out:
@@ -159,10 +162,58 @@ static status refuse_changed(const struct ddl *d, const struct table_desc *t)
         "cannot change \"%s\" because it is being used by active queries in this session", t->name);
 }
 
+static status bind_in_past(const struct ddl *d, struct prepared *p)
+{
+    struct past past;
+    status st = past_enter(d->c, d->a, own_syntax_of(p->node), d->text, with_parameters(d), &past);
+
+    if (st_ok(st))
+        st = prepared_bind(d->c, p);
+    for (size_t i = 0; st_ok(st) && i < p->bound->query->target_count; i++) {
+        struct target    *x = &p->bound->query->targets[i];
+        struct type_place place;
+
+        x->name = arena_strdup(d->a, x->name); /* the old descriptors end with the read */
+        if (!x->hidden && type_oid_is_user(x->expr->type) &&
+            !catalog_type_place(d->v, x->expr->type, &place))
+            st = status_hint(status_new(ST_UNDEFINED_OBJECT,
+                                        "the type of column \"%s\" no longer exists", x->name),
+                             "Cast the column to text.");
+    }
+    past_leave(&past);
+    return st;
+}
+
+/* Replace the query with an INSERT into the new table, which converts old values. */
+static void turn_into_insert(const struct ddl *d, struct prepared *p, const struct table_desc *t)
+{
+    struct own_syntax   *own = ARENA_NEW(d->a, struct own_syntax);
+    PgQuery__InsertStmt *insert = ARENA_NEW(d->a, PgQuery__InsertStmt);
+    PgQuery__Node        node = PG_QUERY__NODE__INIT;
+
+    *own = *own_syntax_of(p->node);
+    own->kind = OWN_AS_OF_SOURCE;
+    own->param_count = 0; /* their types are known */
+    pg_query__insert_stmt__init(insert);
+    pg_query__range_var__init(insert->relation = ARENA_NEW(d->a, PgQuery__RangeVar));
+    insert->relation->schemaname =
+        arena_strdup(d->a, catalog_peek_schema(d->v, t->schema_oid)->name);
+    insert->relation->relname = arena_strdup(d->a, t->name);
+    insert->select_stmt = own_syntax_attach(d->a, *p->node, NULL);
+    node.node_case = PG_QUERY__NODE__NODE_INSERT_STMT;
+    node.insert_stmt = insert;
+    planned_unref(p->bound);
+    p->bound = NULL;
+    p->node = own_syntax_attach(d->a, node, own);
+    p->forbids_params = false;
+}
+
 static status define_and_fill(const struct ddl *d, struct prepared *p, const PgQuery__Node *query,
                               const PgQuery__IntoClause *into, struct table_desc *t)
 {
-    TRY_RETURN(prepared_bind(d->c, p));
+    bool reads_past = own_syntax_is(p->node, OWN_AS_OF);
+
+    TRY_RETURN(reads_past ? bind_in_past(d, p) : prepared_bind(d->c, p));
     for (size_t i = 0; i < p->bound->table_count; i++)
         facts_note_relation(d->c, p->bound->table_oids[i], false);
     TRY_RETURN(table_columns_of_query(d, into, p->bound->query, t));
@@ -176,6 +227,8 @@ static status define_and_fill(const struct ddl *d, struct prepared *p, const PgQ
         return STATUS_OK;
     d->result->tag = "SELECT";
     d->result->has_rows = true;
+    if (reads_past)
+        turn_into_insert(d, p, t);
     TRY_RETURN(fill(d, p, query, t));
     return refuse_changed(d, t);
 }

@@ -11,7 +11,20 @@
 #include "base/slice.h"
 
 /* plpgsql has no members and no stored object: every database has it. */
-enum { EXTENSION_PLPGSQL = 0, OID_EXTENSION_PLPGSQL = 13559 };
+enum { EXTENSION_PLPGSQL = 0, EXTENSION_CRON = 21, OID_EXTENSION_PLPGSQL = 13559 };
+
+/* Tables whose rows are the user's, and which dumps therefore include. They and the extension's
+ * functions are in a schema of its own. The bootstrap role owns all that. As in PostgreSQL,
+ * pg_extension shows pg_catalog as the schema. */
+struct extension_tables {
+    const char *schema, *definition;
+    /* Until one without a name. Their OIDs are stored like those of views. PUBLIC may read them. */
+    const struct extension_relation {
+        const char *name;
+        bool        public_deletes;
+    } * relations;
+    const char *reserved; /* functions that only its creator may execute, and grant */
+};
 
 struct extension {
     uint32_t           number; /* stored, and part of the members' OIDs */
@@ -24,6 +37,7 @@ struct extension {
     const char *const *views;
     const char *requires; /* the name of a required extension, or NULL */
     uint32_t since;       /* the cluster version that added it; 0: every member has it */
+    const struct extension_tables *tables; /* NULL: it has none */
 };
 
 /* Look up by number. Returns NULL past the end. */

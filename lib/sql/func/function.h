@@ -145,6 +145,7 @@ struct function {
     uint32_t                 result_type;
     uint8_t                  arg_count;
     uint8_t                  default_count; /* how many trailing arguments may be left out */
+    uint8_t                  null_defaults; /* a bit for each default that is null */
     uint8_t                  since; /* the cluster version that added it; 0: every member has it */
     /* Added after release 1.0-alpha, so existing programs may have a routine with its name. A name
      * refers to such a function only if it has no other meaning. */

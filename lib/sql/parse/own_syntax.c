@@ -212,6 +212,64 @@ static status read_name(struct reader *r, bool may_be_qualified)
     }
 }
 
+/* Consume WHERE and its condition, if it comes next. The statement parses the text when it runs. */
+static status read_condition(struct reader *r, struct own_syntax *own, slice *out)
+{
+    const char *word = r->t.start, *from;
+    int         depth = 0;
+
+    if (!accept(r, "where"))
+        return STATUS_OK;
+    for (from = r->t.start; !at_end(r); advance(r)) {
+        if (depth == 0 && (token_is_symbol(&r->t, ',') || comes_next(r, "to system time")))
+            break;
+        if ((depth += nesting_of(&r->t)) < 0)
+            return unexpected(r, &r->t);
+        own->param_count = MAX(own->param_count, param_number(&r->t));
+    }
+    if (depth > 0 || r->last.start == word)
+        return unexpected(r, &r->t);
+    *out = arena_copy(r->a, slice_make(from, (size_t)(r->last.start - from) + r->last.size));
+    own->kind = OWN_RESTORE_ROWS;
+    mask(r, word, "");
+    return STATUS_OK;
+}
+
+/* From the end of the first name. */
+static status read_restore(struct reader *r, struct found *f, bool *is_list)
+{
+    struct own_syntax *own = f->own;
+    size_t             count = 0, capacity = 0;
+    slice              time, common = SLICE_EMPTY;
+
+    for (;; *is_list = true) {
+        ARENA_GROW(r->a, own->conditions, count, capacity);
+        own->conditions[count] = SLICE_EMPTY;
+        TRY_RETURN(read_condition(r, own, &own->conditions[count++]));
+        if (!token_is_symbol(&r->t, ','))
+            break;
+        advance(r);
+        TRY_RETURN(read_name(r, true));
+    }
+    const char *from = r->t.start;
+
+    if (!accept(r, "to system time"))
+        return unexpected(r, &r->t);
+    TRY_RETURN(read_time(r, &time));
+    keep_time(r, f, from, time);
+    mask(r, from, "");
+    TRY_RETURN(read_condition(r, own, &common));
+    for (size_t i = 0; own->kind == OWN_RESTORE_ROWS && i < count; i++) {
+        if (own->conditions[i].size == 0)
+            own->conditions[i] = common;
+        if (own->conditions[i].size == 0)
+            return status_hint(
+                status_new(ST_SYNTAX_ERROR, "table %zu of RESTORE TABLE has no condition", i + 1),
+                "Write WHERE after its name, or after the time for all tables that have none.");
+    }
+    return STATUS_OK;
+}
+
 static status read_own_statement(struct reader *r, enum own_kind kind)
 {
     struct found *f = add_found(r, kind, r->t);
@@ -229,22 +287,10 @@ static status read_own_statement(struct reader *r, enum own_kind kind)
         return unexpected(r, &r->t);
     mask(r, f->word.start, "LOCK TABLE");
     TRY_RETURN(read_name(r, f->own->object == OBJECT(TABLE)));
-    if (kind == OWN_RESTORE) {
-        slice time;
-
-        for (; token_is_symbol(&r->t, ','); is_list = true) {
-            advance(r);
-            TRY_RETURN(read_name(r, true));
-        }
-        from = r->t.start;
-        if (!accept(r, "to system time"))
-            return unexpected(r, &r->t);
-        TRY_RETURN(read_time(r, &time));
-        keep_time(r, f, from, time);
-        mask(r, from, "");
-    }
+    if (kind == OWN_RESTORE)
+        TRY_RETURN(read_restore(r, f, &is_list));
     from = r->t.start;
-    if (kind != OWN_PURGE_DROPPED && accept(r, "as")) {
+    if ((f->own->kind == OWN_RESTORE || kind == OWN_UNDROP) && accept(r, "as")) {
         if (is_list)
             return status_hint(
                 status_new(ST_SYNTAX_ERROR, "RESTORE TABLE ... AS takes only one table"),
@@ -645,13 +691,22 @@ static status read_statements(struct reader *r)
 
 /* ---- trees ---- */
 
-static void attach(struct arena *a, PgQuery__Node *n, struct own_syntax *own)
+static void attach(struct arena *a, PgQuery__Node *n, const struct own_syntax *own)
 {
     ProtobufCMessageUnknownField *field = ARENA_NEW(a, ProtobufCMessageUnknownField);
 
-    field->data = (uint8_t *)own;
+    field->data = (uint8_t *)(uintptr_t)own;
     n->base.unknown_fields = field;
     n->base.n_unknown_fields = 1;
+}
+
+PgQuery__Node *own_syntax_attach(struct arena *a, PgQuery__Node n, const struct own_syntax *own)
+{
+    PgQuery__Node *copy = ARENA_NEW(a, PgQuery__Node);
+
+    *copy = n;
+    attach(a, copy, own);
+    return copy;
 }
 
 /* Returns the nested statement, or NULL if there is none. */
@@ -678,11 +733,23 @@ static status attach_as_of(struct reader *r, const struct found *f, PgQuery__Nod
     attach(r->a, n, f->own);
     if (n->node_case == NODE(SELECT_STMT) && n->select_stmt->into_clause == NULL)
         return STATUS_OK;
-    return status_hint(
-        error_at(r, &f->word,
-                 status_new(ST_FEATURE_NOT_SUPPORTED,
-                            "AS OF SYSTEM TIME is supported only in statements that do not write")),
-        "RESTORE TABLE ... TO SYSTEM TIME ... AS new_name copies a table as it was.");
+    if (n->node_case == NODE(CREATE_TABLE_AS_STMT) &&
+        n->create_table_as_stmt->objtype == OBJECT(TABLE) &&
+        n->create_table_as_stmt->query->node_case == NODE(SELECT_STMT)) {
+        struct own_syntax *of_query = ARENA_NEW(r->a, struct own_syntax);
+
+        *of_query = *f->own;
+        attach(r->a, n->create_table_as_stmt->query, of_query);
+    } else if (n->node_case != NODE(INSERT_STMT) || n->insert_stmt->select_stmt == NULL) {
+        return status_hint(
+            error_at(r, &f->word,
+                     status_new(ST_FEATURE_NOT_SUPPORTED,
+                                "AS OF SYSTEM TIME is supported only in a query, in INSERT ... "
+                                "SELECT and in CREATE TABLE AS")),
+            "RESTORE TABLE ... WHERE returns rows to a past state.");
+    }
+    f->own->kind = OWN_AS_OF_SOURCE;
+    return STATUS_OK;
 }
 
 static bool has_template(const PgQuery__CreatedbStmt *stmt)

@@ -21,14 +21,17 @@ enum own_kind {
     OWN_AS_OF_BEGIN,  /* BEGIN, START TRANSACTION, SET TRANSACTION; replaced by READ ONLY */
     OWN_SHOW_REGIONS, /* SHOW REGIONS FROM; `object` is OBJECT_DATABASE except for CLUSTER */
     OWN_AS_OF_TEMPLATE, /* CREATE DATABASE with TEMPLATE */
+    /* INSERT or CREATE TABLE AS, and what is around it. The query of the latter has OWN_AS_OF. */
+    OWN_AS_OF_SOURCE,
     /* DROP TABLE, MATERIALIZED VIEW, INDEX, SCHEMA or DATABASE; TRUNCATE; DELETE; ALTER TABLE,
      * which may have no actions. Within PREPARE or EXPLAIN only the node of the DELETE has it. */
     OWN_PURGE,
     /* CREATE DATABASE, CREATE TABLE; ALTER DATABASE, TABLE or INDEX without any other action. */
     OWN_PLACEMENT,
     /* Statements. The node is a list of their names. */
-    OWN_UNDROP,        /* UNDROP object name [AS new_name] [ALLOW EMPTY] */
-    OWN_RESTORE,       /* RESTORE TABLE name [, ...] TO SYSTEM TIME time [AS new_name] */
+    OWN_UNDROP,       /* UNDROP object name [AS new_name] [ALLOW EMPTY] */
+    OWN_RESTORE,      /* RESTORE TABLE name [, ...] TO SYSTEM TIME time [AS new_name] */
+    OWN_RESTORE_ROWS, /* RESTORE TABLE name [WHERE condition] [, ...] TO SYSTEM TIME time [WHERE ...] */
     OWN_PURGE_DROPPED, /* PURGE object name */
 };
 
@@ -56,7 +59,8 @@ struct own_syntax {
     PgQuery__ObjectType  object; /* of statements: OBJECT_TABLE, OBJECT_SCHEMA or OBJECT_DATABASE */
     /* For statements. A schema or a database has only `relname`. `new_name` may be NULL. */
     const PgQuery__RangeVar *name, *new_name;
-    const PgQuery__List     *names; /* all of them, in the order of the text */
+    const PgQuery__List     *names;      /* all of them, in the order of the text */
+    slice                   *conditions; /* OWN_RESTORE_ROWS: the text for each name */
     bool                     allows_empty;
     /* `time_params` lists the parameter numbers in `time`. `param_count` is the highest number in
      * the whole statement. */
@@ -93,6 +97,9 @@ struct token;
 bool own_syntax_time_follows(const struct token *first, const struct token *second);
 /* Whether the text contains such tokens. The text need not be valid SQL. */
 bool own_syntax_mentions_time(slice text);
+
+/* A copy of `n`, in `a`, that has `own` attached. */
+PgQuery__Node *own_syntax_attach(struct arena *a, PgQuery__Node n, const struct own_syntax *own);
 
 /* ---- for parse.c ---- */
 

@@ -57,19 +57,11 @@ struct what_if {
     size_t                   candidate_count;
 };
 
-static const char *quoted(struct arena *a, const char *name)
-{
-    SCOPED(buf) struct buf text = {.heap = arena_heap(a)};
-
-    reg_quote_identifier(slice_cstr(name), &text);
-    return arena_strdup(a, buf_cstr(&text));
-}
-
 /* ---- candidates ---- */
 
 static const char *key_text(const struct what_if *w, const struct index_part *p)
 {
-    return p->column != 0 ? quoted(w->a, w->table->columns[p->column - 1].name)
+    return p->column != 0 ? quoted_name(w->a, w->table->columns[p->column - 1].name)
                           : p->expression_text;
 }
 
@@ -156,7 +148,7 @@ static bool find_candidates(struct expr **place, void *what_if)
     if (conversion != NULL)
         add_candidates(
             w, (struct index_part){.expression_text = arena_printf(w->a, "%s(%s)", conversion,
-                                                                   quoted(w->a, column->name)),
+                                                                   quoted_name(w->a, column->name)),
                                    .type = e->type});
     else
         add_candidates(w, (struct index_part){.column = column->number, .type = column->type});
@@ -255,8 +247,8 @@ static const char *create_index_text(const struct advisor *v, const struct what_
         return NULL;
     for (size_t i = 1; i < x->part_count; i++)
         parts = arena_printf(v->a, "%s, %s", parts, part_text(w, &x->parts[i]));
-    return arena_printf(v->a, "CREATE INDEX ON %s.%s (%s)", quoted(v->a, schema->name),
-                        quoted(v->a, w->table->name), parts);
+    return arena_printf(v->a, "CREATE INDEX ON %s.%s (%s)", quoted_name(v->a, schema->name),
+                        quoted_name(v->a, w->table->name), parts);
 }
 
 static double rows_of(const struct advisor *v, uint32_t oid)
@@ -488,8 +480,9 @@ struct index_advice index_advise_foreign_key(struct sql_context *c, struct arena
         return (struct index_advice){0};
     for (size_t i = 0; i < k->column_count; i++)
         columns = arena_printf(a, "%s%s%s", columns, i > 0 ? ", " : "",
-                               quoted(a, t->columns[k->columns[i] - 1].name));
+                               quoted_name(a, t->columns[k->columns[i] - 1].name));
     return (struct index_advice){arena_printf(a, "CREATE INDEX ON %s.%s (%s)",
-                                              quoted(a, schema->name), quoted(a, t->name), columns),
+                                              quoted_name(a, schema->name), quoted_name(a, t->name),
+                                              columns),
                                  t, .table_rows = (double)c->unindexed_key.rows};
 }

@@ -366,7 +366,8 @@ static status read_variables(struct frame *f, struct nested *n, const struct bin
 
 status nested_bind(struct sql_context *c, struct frame *f, struct nested *n)
 {
-    if (own_syntax_is(n->prepared->node, OWN_AS_OF))
+    if (own_syntax_is(n->prepared->node, OWN_AS_OF) ||
+        own_syntax_is(n->prepared->node, OWN_AS_OF_SOURCE))
         return status_hint(status_new(ST_FEATURE_NOT_SUPPORTED,
                                       "AS OF SYSTEM TIME is not supported inside a routine"),
                            "Put it on the statement that calls the function.");

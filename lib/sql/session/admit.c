@@ -51,6 +51,33 @@ static bool has_writing_with(const struct query *q)
     return false;
 }
 
+/* The parse tree decides, because views and policies add conditions to the query. */
+static status need_where(const PgQuery__Node *n)
+{
+    const PgQuery__WithClause *with = NULL;
+    bool                       lacks_where = false;
+
+    if (n->node_case == PG_QUERY__NODE__NODE_UPDATE_STMT) {
+        with = n->update_stmt->with_clause;
+        lacks_where = n->update_stmt->where_clause == NULL;
+    } else if (n->node_case == PG_QUERY__NODE__NODE_DELETE_STMT) {
+        with = n->delete_stmt->with_clause;
+        lacks_where = n->delete_stmt->where_clause == NULL;
+    } else {
+        with = n->node_case == PG_QUERY__NODE__NODE_SELECT_STMT   ? n->select_stmt->with_clause
+               : n->node_case == PG_QUERY__NODE__NODE_INSERT_STMT ? n->insert_stmt->with_clause
+               : n->node_case == PG_QUERY__NODE__NODE_MERGE_STMT  ? n->merge_stmt->with_clause
+                                                                  : NULL;
+    }
+    for (size_t i = 0; with != NULL && i < with->n_ctes; i++)
+        TRY_RETURN(need_where(with->ctes[i]->common_table_expr->ctequery));
+    if (!lacks_where)
+        return STATUS_OK;
+    return status_hint(
+        status_new(ST_CARDINALITY_VIOLATION, "%s requires a WHERE clause", statement_kind(n)->tag),
+        "linera.require_where is on. To change all rows, write WHERE true.");
+}
+
 status plan_admit(struct sql_context *c, const struct prepared *p, const struct planned *planned)
 {
     const struct statement_guard *guard = &c->session->server->guard;
@@ -63,6 +90,8 @@ status plan_admit(struct sql_context *c, const struct prepared *p, const struct 
         c->session->is_deleting = planned != NULL && planned->query->kind == QUERY_DELETE &&
                                   planned->query->rule_action_count == 0 &&
                                   !has_writing_with(planned->query);
+    if (UNLIKELY(c->settings.requires_where) && planned != NULL && c->frame == NULL)
+        TRY_RETURN(need_where(p->node));
     if (UNLIKELY(c->session->refuses_views) && planned != NULL)
         TRY_RETURN(refuse_views(planned->query->access));
     return guard->refuses_shape != NULL ? guard->refuses_shape(guard->ctx, &shape) : STATUS_OK;

@@ -1,11 +1,13 @@
 /* SQL functions that report on the node and on the session's transaction. */
 #include "sql/extension/members.h"
+#include "cluster/version.h"
 #include "sql/func/implement.h"
 #include "sql/session/session_internal.h"
 #include "sql/xid.h"
 #include "sql/types/number/counter.h"
 #include "sql/types/container/array.h"
 #include "sql/types/network.h"
+#include "txn/outcome.h"
 
 status session_of_call(const struct fn_call *call, struct sql_session **out)
 {
@@ -25,11 +27,45 @@ FN(pg_postmaster_start_time)
     return STATUS_OK;
 }
 
+/* Audit triggers ask in every transaction, and would pay for a record that nobody reads. */
+static status record_outcome(struct sql_context *c)
+{
+    struct sql_session *s = c->session;
+
+    if (s == NULL || s->records_outcome || c->txn != s->txn || c->trigger != NULL ||
+        !gate_is_open(s->server->txns, GATE_UPKEEP))
+        return STATUS_OK;
+    TRY_RETURN(outcome_open(s->txn));
+    s->records_outcome = true;
+    return STATUS_OK;
+}
+
+FN(pg_xact_status)
+{
+    static const char *const names[] = {[OUTCOME_OPEN] = "in progress",
+                                        [OUTCOME_COMMITTED] = "committed",
+                                        [OUTCOME_ABORTED] = "aborted"};
+    uint64_t                 xid =
+        call->fn->arg_types[0] == OID_XID8 ? counter_value(args[0]) : (uint64_t)args[0].i;
+    enum txn_outcome    outcome = xid == 0 ? OUTCOME_UNRECORDED : OUTCOME_COMMITTED;
+    struct sql_session *s;
+
+    TRY_RETURN(session_of_call(call, &s));
+    if (xid > XID_FROZEN && xid == txn_xid(s->txn))
+        outcome = OUTCOME_OPEN;
+    else if (xid > XID_FROZEN)
+        TRY_RETURN(outcome_find(s->server->txns, xid, &outcome));
+    *null = outcome == OUTCOME_UNRECORDED || outcome >= ARRAY_LEN(names);
+    out->s = slice_cstr(*null ? "" : names[outcome]);
+    return STATUS_OK;
+}
+
 FN(pg_current_xact_id)
 {
     if (call->context->txn == NULL)
         return status_new(ST_NO_ACTIVE_TRANSACTION, "there is no transaction in progress");
     out->i = (int64_t)xid_assign(call->context);
+    TRY_RETURN(record_outcome(call->context));
     if (call->result_type == OID_XID8)
         *out = counter_pack((uint64_t)out->i);
     return STATUS_OK;

@@ -364,7 +364,8 @@ status historical_enter_utility(struct sql_session *s, const struct statement_ki
 
 bool historical_has_params(const PgQuery__Node *node)
 {
-    return own_syntax_of(node) != NULL && own_syntax_of(node)->time_param_count > 0;
+    return own_syntax_of(node) != NULL && own_syntax_of(node)->time_param_count > 0 &&
+           node->node_case != PG_QUERY__NODE__NODE_INSERT_STMT; /* its plan is of the present */
 }
 
 status historical_find_params(struct sql_session *s, struct prepared *p)

@@ -106,7 +106,7 @@ status identity_log_in(struct sql_session *s)
     const struct role_desc *role;
 
     TRY_RETURN(catalog_role_by_name(s->view, s->user, &role));
-    if (role == NULL || !role->can_login)
+    if (role == NULL || (!role->can_login && !s->is_upkeep))
         return status_new(ST_INVALID_AUTHORIZATION,
                           role == NULL ? "role \"%s\" does not exist"
                                        : "role \"%s\" is not permitted to log in",

@@ -420,8 +420,8 @@ status limits_admit_connection(struct sql_session *s, const struct database_desc
     };
 
     TRY_RETURN(admission_check(s));
-    s->is_counted = true;
-    if (access_is_superuser(s->view, s->identity.login_oid) ||
+    s->is_counted = !s->is_upkeep;
+    if (s->is_upkeep || access_is_superuser(s->view, s->identity.login_oid) ||
         (seats[OF_ROLE].limit < 0 && seats[OF_DATABASE].limit < 0 && of_group == 0))
         return STATUS_OK;
     TRY_RETURN(take_seat(s, seats));

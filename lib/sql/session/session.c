@@ -177,7 +177,8 @@ static status enter_database(struct sql_session *s)
     if (database->refuses_connections)
         return status_new(ST_WRONG_STATE, "database \"%s\" is not currently accepting connections",
                           s->database);
-    if (!access_has(s->view, s->context.user_oid, ACL_ON_DATABASE, database->oid, ACL_CONNECT))
+    if (!s->is_upkeep &&
+        !access_has(s->view, s->context.user_oid, ACL_ON_DATABASE, database->oid, ACL_CONNECT))
         return status_detail(status_new(ST_INSUFFICIENT_PRIVILEGE,
                                         "permission denied for database \"%s\"", s->database),
                              "User does not have CONNECT privilege.");
@@ -291,6 +292,7 @@ static struct sql_session *session_new(struct sql_server *server, const struct s
     s->sink = sink;
     s->tls = start->tls;
     s->is_walsender = start->is_walsender;
+    s->is_upkeep = start->is_upkeep;
     s->hides_literals = start->hides_literals;
     s->fiber = fiber_self(server->env);
     s->process_id = s->local_id = next_process_id(server);

@@ -111,6 +111,7 @@ struct session_start {
     /* pg_stat_activity shows statements without literals, unless the login role is a superuser. */
     bool                          hides_literals;
     bool is_reserved;  /* the node is full, so only a superuser may log in */
+    bool is_upkeep;    /* the node works as a table's owner, who need not be able to connect */
     bool is_walsender; /* the client has asked for replication commands */
 };
 

@@ -133,7 +133,7 @@ struct sql_server {
     struct job_runner        *jobs;
     struct feed              *feed;
     struct temp_sweeper      *temp_sweeper;
-    struct fiber             *log_sweeper, *vector_maintainer;
+    struct fiber             *log_sweeper, *vector_maintainer, *scheduler;
     struct fiber             *analyzer; /* auto_analyze.c; NULL: off */
     struct env_cond           analyze_due;
     bool                      analyze_stopping;
@@ -331,6 +331,7 @@ struct sql_session {
     struct copy_input        *copy_input;          /* of the running statement; or NULL */
     bool                      is_final;            /* the running statement must not be retried */
     bool                      is_alone;            /* it is a whole transaction, and can restart */
+    bool                      records_outcome;     /* of the running transaction: txn/outcome.h */
     bool                      has_lost_savepoints; /* through a failed replay */
     uint64_t request_count; /* statements and commits that the client has requested */
     uint64_t ready_count;   /* responses that the client has waited for */
@@ -359,6 +360,8 @@ struct sql_session {
     struct transaction_timer timer;
 
     bool                   is_walsender;    /* as in struct session_start */
+    bool                   is_upkeep;       /* likewise */
+    struct scheduled_run  *scheduled;       /* scheduler/scheduler.h; NULL: it has a client */
     struct temporary_slot *temporary_slots; /* commands/slots.c */
     struct lo_descriptors *lo_descriptors;  /* NULL: the transaction has opened no large object */
     struct cache_user     *cache_user;      /* NULL: the result cache has never been on */

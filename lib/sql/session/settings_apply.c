@@ -324,6 +324,8 @@ static bool *avoided_by(struct sql_settings *o, enum setting_id id)
         return &o->no_subquery_cache;
     case SETTING_ENABLE_BULK_DELETES:
         return &o->no_bulk_deletes;
+    case SETTING_ENABLE_INCREMENTAL_REFRESH:
+        return &o->no_incremental_refresh;
     case SETTING_ENABLE_LARGE_PIECES:
         return &o->no_large_chunks;
     case SETTING_ENABLE_LIST_WALKS:
@@ -465,6 +467,9 @@ status session_apply_setting(void *ctx, enum setting_id id, const char *value,
         return timing_check_parent(value);
     case SETTING_READ_AFTER:
         return historical_apply_read_after(s, value);
+    case SETTING_REQUIRE_WHERE:
+        s->context.settings.requires_where = strcmp(value, "on") == 0;
+        break;
     case SETTING_ROW_SECURITY:
         s->context.settings.row_security = strcmp(value, "on") == 0;
         break;

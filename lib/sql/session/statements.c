@@ -5,6 +5,7 @@
 #include "sql/session/routines.h"
 #include "sql/session/monitor/timing.h"
 #include "sql/session/commands/utility.h"
+#include "sql/statement/restore_rows.h"
 #include "sql/types/type.h"
 #include "sql/session/monitor/conflicts.h"
 
@@ -85,6 +86,10 @@ static status find_param_types(struct sql_session *s, struct prepared *p)
     struct prepared     *inner;
     status               st;
 
+    if (statement_is(query, STATEMENT_RESTORE_ROWS) && own_syntax_of(query)->param_count > 0) {
+        TRY_RETURN(transaction_begin_statement(s));
+        return restore_rows_find_params(&s->context, p);
+    }
     if (statement_is(query, STATEMENT_SELECT_INTO))
         query = select_without_into(p->arena, query);
     if (!statement_is_plannable(query))
@@ -151,12 +156,12 @@ status in_failed_transaction(void)
 /* ---- Parse: statements often repeat, so they are cached by text ---- */
 
 /* The catalog version does not tell whether temporary objects hide others. Routines run with their
- * own search path and variables. */
+ * own search path and variables, and an expiry without forced policies. */
 bool session_plan_environment(const struct sql_context *c, struct buf *out)
 {
     const struct sql_session *s = c->session;
 
-    if (s->temp.schema_oid != 0 || c->frame != NULL || c->variables != NULL)
+    if (s->temp.schema_oid != 0 || c->frame != NULL || c->variables != NULL || s->is_upkeep)
         return false;
     buf_put_u32le(out, c->database_oid);
     buf_put_u32le(out, c->user_oid);

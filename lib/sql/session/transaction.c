@@ -7,6 +7,7 @@
 #include "sql/ddl/temporary.h"
 #include "sql/session/large_object/descriptors.h"
 #include "sql/session/retry_locks.h"
+#include "sql/session/scheduler/scheduler.h"
 #include "sql/session/tenants/tenants.h"
 #include "sql/write/trigger.h"
 #include "sql/session/monitor/conflicts.h"
@@ -23,6 +24,7 @@
 #include "sql/types/text/keywords.h"
 #include "txn/historical.h"
 #include "txn/commit_token.h"
+#include "txn/outcome.h"
 
 static enum txn_isolation isolation_of(const char *name)
 {
@@ -149,6 +151,8 @@ static status begin(struct sql_session *s)
     limits_follow(s);
     if (UNLIKELY(s->group != 0))
         quota_watch_writes(s);
+    if (UNLIKELY(s->scheduled != NULL))
+        scheduled_begin(s);
     session_apply_search_path(s);
     return STATUS_OK;
 }
@@ -188,7 +192,7 @@ static void forget(struct sql_session *s)
     s->context.catalog = NULL;
     s->block = BLOCK_NONE;
     s->pipelined = s->commit_now = s->context.queried = false;
-    s->advisory.has_acquired = s->has_lost_savepoints = false;
+    s->advisory.has_acquired = s->has_lost_savepoints = s->records_outcome = false;
     s->place.is_lost = s->is_untouched = false;
 }
 
@@ -316,6 +320,10 @@ static status commit_now(struct sql_session *s)
 {
     TRY_RETURN(notify_before_commit(s->notifier));
     TRY_RETURN(advisory_before_commit(s));
+    if (UNLIKELY(s->scheduled != NULL) && txn_has_writes(s->txn))
+        TRY_RETURN(scheduled_before_commit(s));
+    if (UNLIKELY(s->records_outcome))
+        TRY_RETURN(outcome_before_commit(s->txn));
     TRY_RETURN(transaction_timer_enter_commit(s));
     if (s->forward != NULL)
         TRY_RETURN(s->server->hooks->before_commit(s));

@@ -118,9 +118,12 @@ static void list_tables(struct planned *planned)
 static status bind_into(struct sql_context *c, struct prepared *p, struct planned *planned)
 {
     struct arena      *a = planned->arena;
-    struct bind_params params = {
-        .count = p->param_count, .are_literals = p->is_shape, .ignores_rules = p->ignores_rules};
-    struct query *q;
+    struct bind_params params = {.count = p->param_count,
+                                 .fixed = p->forbids_params,
+                                 .are_literals = p->is_shape,
+                                 .ignores_rules = p->ignores_rules,
+                                 .row_spools = p->row_spools};
+    struct query      *q;
 
     if (p->literals.arena != NULL) {
         p->literals.next = 0;
@@ -140,11 +143,12 @@ static status bind_into(struct sql_context *c, struct prepared *p, struct planne
         planned->variables = params.variables = ARENA_NEW(a, struct bind_variables);
         *params.variables = *p->variables;
     }
-    TRY_RETURN(bind_statement(c, a, p->node, p->text.data, p->forbids_params ? NULL : &params, &q));
+    TRY_RETURN(bind_statement(c, a, p->node, p->text.data, &params, &q));
     if (q->param_count > 0 && p->variables == NULL)
         prepared_set_param_types(p, q->param_types, q->param_count);
     TRY_RETURN(inline_sets(c, a, q));
     planned->query = q;
+    planned->past_rows = params.past_rows;
     /* Authorizing and planning may yield. Any catalog change from here on makes the plan stale. */
     planned->version = catalog_version(c->catalog);
     planned->settings = c->settings.generation;

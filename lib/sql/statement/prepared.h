@@ -43,6 +43,7 @@ struct planned {
     struct assumptions assumptions; /* about the parameters; the plan is wrong unless they hold */
     double            *growth_max;  /* by table: the catalog_growth() that makes the plan stale */
 
+    struct row_spool          *past_rows;    /* as in bind_params; NULL for other statements */
     const struct cacheability *cacheability; /* NULL: the result cache was off */
 };
 
@@ -67,6 +68,7 @@ struct prepared {
     /* For a statement in a routine: each binding starts from a copy of this. Borrowed; may be
      * NULL. */
     const struct bind_variables *variables;
+    struct row_spool            *row_spools; /* as in bind_params; borrowed */
     bool
         wants_keys; /* its rows carry their keys, for WHERE CURRENT OF; changing this makes plans stale */
     struct planned *bound;       /* between prepared_bind() and prepared_plan() */

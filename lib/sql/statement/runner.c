@@ -1,6 +1,7 @@
 #include "sql/statement/runner.h"
 
 #include "base/assert.h"
+#include "sql/statement/past_rows.h"
 #include "sql/statement/purge.h"
 #include "sql/statement/result_cache.h"
 #include "txn/exempt.h"
@@ -94,6 +95,8 @@ status runner_open_planned(struct runner *r)
     if (r->statement->node->node_case == PG_QUERY__NODE__NODE_DELETE_STMT ||
         UNLIKELY(r->context->purges != NULL))
         TRY_RETURN(purge_deletion(r));
+    if (UNLIKELY(r->planned->past_rows != NULL))
+        TRY_RETURN(past_fill_source(r));
     if (UNLIKELY(r->is_lasting))
         TRY_RETURN(txn_take_lasting_snapshot(r->context->txn));
     if (UNLIKELY(r->context->result_cache != NULL) && r->may_cache &&

@@ -31,9 +31,12 @@ static status apply_rules(void *arg, const struct batch *b)
 FN(tsquery_rewrite_query)
 {
     struct rewriting   r = {call, args[0].s};
-    struct inner_query q = {
-        args[1].s,   OID_TSQUERY, 2,    "ts_rewrite query must return two tsquery columns",
-        apply_rules, &r,          NULL, false};
+    struct inner_query q = {.text = args[1].s,
+                            .type = OID_TSQUERY,
+                            .column_count = 2,
+                            .fault = "ts_rewrite query must return two tsquery columns",
+                            .sink = apply_rules,
+                            .sink_arg = &r};
 
     TRY_RETURN(inner_query_run(call->context, &q));
     out->s = r.query;
@@ -99,10 +102,12 @@ FN_SET(ts_stat)
     struct census *s = *cursor;
 
     if (s == NULL) {
-        struct inner_query q = {
-            args[0].s,     OID_TSVECTOR, 1,    "ts_stat query must return one tsvector column",
-            count_vectors, NULL,         NULL, false};
-        status st;
+        struct inner_query q = {.text = args[0].s,
+                                .type = OID_TSVECTOR,
+                                .column_count = 1,
+                                .fault = "ts_stat query must return one tsvector column",
+                                .sink = count_vectors};
+        status             st;
 
         q.sink_arg = *cursor = s = ARENA_NEW(call->call_arena, struct census);
         s->call = call;

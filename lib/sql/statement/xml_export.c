@@ -47,7 +47,7 @@ struct rows_export {
     size_t         column_count;
 };
 
-static void name_columns(void *arg, const struct result_column *columns, size_t count)
+static status name_columns(void *arg, const struct result_column *columns, size_t count)
 {
     struct rows_export *r = arg;
 
@@ -55,6 +55,7 @@ static void name_columns(void *arg, const struct result_column *columns, size_t 
     r->column_count = count;
     for (size_t i = 0; i < count; i++)
         r->names[i] = xml_name_of(r->a, columns[i].name, true);
+    return STATUS_OK;
 }
 
 static status put_row(const struct rows_export *r, struct fn_call *call, const struct batch *b,

@@ -21,6 +21,26 @@ static const struct named_desc *installed(const struct rows *r, const struct ext
                : catalog_builtin_extension(r->v, OID_FIRST_EXTENSION + 1000 * e->number);
 }
 
+static bool is_relocatable(const struct extension *e)
+{
+    return e->number != EXTENSION_PLPGSQL && e->tables == NULL;
+}
+
+/* Dumps have all rows of the extension's relations. */
+static status row_configuration(struct rows *r, const struct named_desc *n)
+{
+    size_t count = n->data.size / sizeof(uint32_t);
+    datum *oids = ARENA_ARRAY(r->a, datum, count + 1),
+          *conditions = ARENA_ARRAY(r->a, datum, count + 1);
+
+    for (size_t i = 0; i < count; i++) {
+        oids[i].i = get_u32le(n->data.data + i * sizeof(uint32_t));
+        conditions[i].s = SLICE_LIT("");
+    }
+    TRY_RETURN(row_array(r, COLUMN_AT(pg_extension, extconfig), OID_OID, oids, count));
+    return row_array(r, COLUMN_AT(pg_extension, extcondition), OID_TEXT, conditions, count);
+}
+
 status scan_pg_extension(struct rows *r)
 {
     const struct extension *e;
@@ -35,8 +55,11 @@ status scan_pg_extension(struct rows *r)
         row_int(r, COLUMN_AT(pg_extension, oid), n->oid);
         row_text(r, COLUMN_AT(pg_extension, extname), e->name);
         row_int(r, COLUMN_AT(pg_extension, extowner), n->owner_oid);
-        row_int(r, COLUMN_AT(pg_extension, extnamespace), n->schema_oid);
-        row_bool(r, COLUMN_AT(pg_extension, extrelocatable), e->number != EXTENSION_PLPGSQL);
+        row_int(r, COLUMN_AT(pg_extension, extnamespace),
+                is_relocatable(e) ? n->schema_oid : OID_SCHEMA_PG_CATALOG);
+        row_bool(r, COLUMN_AT(pg_extension, extrelocatable), is_relocatable(e));
+        if (e->tables != NULL)
+            TRY_RETURN(row_configuration(r, n));
         row_text(r, COLUMN_AT(pg_extension, extversion), e->version);
         TRY_RETURN(row_end(r));
     }
@@ -90,8 +113,8 @@ status scan_pg_available_extension_versions(struct rows *r)
         row_bool(r, AT(installed), installed(r, e) != NULL);
         row_bool(r, AT(superuser), true);
         row_bool(r, AT(trusted), e->is_trusted);
-        row_bool(r, AT(relocatable), e->number != EXTENSION_PLPGSQL);
-        row_text(r, AT(schema), e->number == EXTENSION_PLPGSQL ? "pg_catalog" : NULL);
+        row_bool(r, AT(relocatable), is_relocatable(e));
+        row_text(r, AT(schema), is_relocatable(e) ? NULL : "pg_catalog");
         row_text(r, AT(comment), e->comment);
         TRY_RETURN(row_end(r));
     }
@@ -108,6 +131,7 @@ enum member_class {
     IN_PG_CLASS = 1259,
     IN_PG_AM = 2601,
     IN_PG_CAST = 2605,
+    IN_PG_NAMESPACE = 2615,
     IN_PG_OPCLASS = 2616,
     IN_PG_OPERATOR = 2617,
     IN_PG_OPFAMILY = 2753,
@@ -137,9 +161,12 @@ status depends_of_extensions(struct rows *r)
     TRY_RETURN(catalog_list_named(r->v, r->a, OBJECT_EXTENSION, &list, &count));
     if (count == 0)
         return STATUS_OK;
-    for (size_t i = 0; i < count; i++)
+    for (size_t i = 0; i < count; i++) {
         for (size_t at = 0; at + 4 <= list[i]->data.size; at += 4)
             TRY_RETURN(member_row(r, IN_PG_CLASS, get_u32le(list[i]->data.data + at), list[i]));
+        if (extension_at(list[i]->number)->tables != NULL)
+            TRY_RETURN(member_row(r, IN_PG_NAMESPACE, list[i]->schema_oid, list[i]));
+    }
     for (size_t i = 0; type_at(i) != NULL; i++)
         TRY_RETURN(builtin_row(r, IN_PG_TYPE, type_at(i)->oid));
     for (size_t i = 0; function_at(i) != NULL; i++)

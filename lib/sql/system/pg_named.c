@@ -1,5 +1,6 @@
 /* The rows of types and other named objects in pg_constraint, pg_depend and pg_description. */
 #include "sql/bind/bind.h"
+#include "sql/extension/members.h"
 #include "sql/system/pg_extensions.h"
 #include "sql/catalog/named/routine.h"
 #include "sql/catalog/search.h"
@@ -257,10 +258,11 @@ static status depends_on_keys(struct rows *r, struct address self, const struct 
 static status depends_of_named(struct rows *r, const struct named_desc *n)
 {
     struct address self = {named_class(n->kind), n->oid, 0};
+    bool owns_schema = n->kind == OBJECT_EXTENSION && extension_at(n->number)->tables != NULL;
 
     if (n->kind == OBJECT_PUBLISHED_SCHEMA)
         TRY_RETURN(depend(r, self, (struct address){CLASS_PG_NAMESPACE, n->schema_oid, 0}, 'a'));
-    else if (n->kind != OBJECT_CAST && !object_kind_is_global(n->kind))
+    else if (n->kind != OBJECT_CAST && !object_kind_is_global(n->kind) && !owns_schema)
         TRY_RETURN(depend(r, self, (struct address){CLASS_PG_NAMESPACE, n->schema_oid, 0}, 'n'));
     if (n->kind == OBJECT_TYPE)
         TRY_RETURN(depend(r, type_address(n->oid + OID_ARRAY_OFFSET), self, 'i'));

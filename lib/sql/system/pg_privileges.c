@@ -1,5 +1,6 @@
 /* pg_default_acl, pg_parameter_acl, pg_init_privs, pg_shdepend. */
 #include "sql/access/dependency.h"
+#include "sql/extension/members.h"
 #include "sql/system/aclitem.h"
 #include "sql/catalog/named/named.h"
 #include "sql/catalog/policy.h"
@@ -81,21 +82,44 @@ status scan_pg_parameter_acl(struct rows *r)
 
 /* ---- pg_init_privs: pg_dump writes only what differs from these ---- */
 
-static status initial_row(struct rows *r, enum acl_kind kind, uint32_t oid)
+/* `granted`: what an extension has given to PUBLIC on a stored object. */
+static status initial_row(struct rows *r, enum acl_kind kind, uint32_t oid, uint32_t granted)
 {
     struct securable s;
 
-    if (!securable_find(r->v, (struct acl_target){.kind = kind, .oid = oid}, &s) ||
-        s.initial == NULL)
+    if (!securable_find(r->v, (struct acl_target){.kind = kind, .oid = oid}, &s))
+        return STATUS_OK;
+    if (granted != 0)
+        s.initial = acl_add(r->a, acl_default(r->a, s.target.kind, s.owner),
+                            (struct acl_item){OID_ROLE_PUBLIC, s.owner, granted});
+    if (s.initial == NULL)
         return STATUS_OK;
     row_begin(r);
     row_int(r, COLUMN_AT(pg_init_privs, objoid), oid);
     row_int(r, COLUMN_AT(pg_init_privs, classoid), class_of(r->v, &s.target));
     row_int(r, COLUMN_AT(pg_init_privs, objsubid), 0);
-    row_char(r, COLUMN_AT(pg_init_privs, privtype), 'i');
+    row_char(r, COLUMN_AT(pg_init_privs, privtype),
+             oid < OID_FIRST_USER || kind == ACL_ON_SCHEMA ? 'i' : 'e');
     TRY_RETURN(row_acl(r, COLUMN_AT(pg_init_privs, initprivs),
                        acl_shown(r->c, r->a, s.initial, s.target.kind, s.owner)));
     return row_end(r);
+}
+
+static status initial_rows_of_extensions(struct rows *r)
+{
+    const struct named_desc **list;
+    size_t                    count;
+
+    TRY_RETURN(catalog_list_named(r->v, r->a, OBJECT_EXTENSION, &list, &count));
+    for (size_t i = 0; i < count; i++) {
+        const struct extension_tables *t = extension_at(list[i]->number)->tables;
+
+        for (size_t j = 0; t != NULL && t->relations[j].name != NULL; j++)
+            TRY_RETURN(initial_row(r, ACL_ON_TABLE,
+                                   get_u32le(list[i]->data.data + j * sizeof(uint32_t)),
+                                   ACL_SELECT | (t->relations[j].public_deletes ? ACL_DELETE : 0)));
+    }
+    return STATUS_OK;
 }
 
 status scan_pg_init_privs(struct rows *r)
@@ -107,16 +131,16 @@ status scan_pg_init_privs(struct rows *r)
 
     TRY_RETURN(catalog_list_schemas(r->v, r->a, &schemas, &count));
     for (size_t i = 0; i < count; i++)
-        TRY_RETURN(initial_row(r, ACL_ON_SCHEMA, schemas[i]->oid));
+        TRY_RETURN(initial_row(r, ACL_ON_SCHEMA, schemas[i]->oid, 0));
     for (size_t i = 0; (t = virtual_table_at(i)) != NULL; i++)
         if (view_lists(r->v, view_peek(r->v, OBJECT_TABLE, t->oid)) &&
             view_find_name(r->v, OBJECT_TABLE,
                            view_peek(r->v, OBJECT_TABLE, t->oid)->table->schema_oid, t->name) != 0)
-            TRY_RETURN(initial_row(r, ACL_ON_TABLE, t->oid));
+            TRY_RETURN(initial_row(r, ACL_ON_TABLE, t->oid, 0));
     for (size_t i = 0; (f = function_at(i)) != NULL; i++)
         if (catalog_builtin_schema(r->v, f->oid) != 0)
-            TRY_RETURN(initial_row(r, ACL_ON_FUNCTION, f->oid));
-    return STATUS_OK;
+            TRY_RETURN(initial_row(r, ACL_ON_FUNCTION, f->oid, 0));
+    return initial_rows_of_extensions(r);
 }
 
 /* ---- pg_shdepend ---- */

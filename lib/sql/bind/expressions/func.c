@@ -379,7 +379,8 @@ static status lay_out_arguments(struct binder *b, const struct call *c, const st
     for (size_t i = 0; i < f->arg_count && !m->expanded; i++) {
         size_t first_default = (size_t)f->arg_count - f->default_count;
 
-        if (args[i] == NULL && i >= first_default && f->defaults != NULL)
+        if (args[i] == NULL && i >= first_default && f->defaults != NULL &&
+            (f->null_defaults >> (i - first_default) & 1) == 0)
             args[i] = expr_const(b->a, f->arg_types[i], f->defaults[i - first_default], -1);
         else if (args[i] == NULL)
             args[i] = expr_null(b->a, f->arg_types[i], -1);

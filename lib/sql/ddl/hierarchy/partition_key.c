@@ -7,6 +7,7 @@
 #include "sql/catalog/named/collation.h"
 #include "sql/copier/copier.h"
 #include "sql/ddl/index.h"
+#include "sql/ddl/upkeep.h"
 #include "sql/func/hash.h"
 
 static status refuse_generated(const struct column_desc *c)
@@ -204,9 +205,11 @@ status partition_key_suits(const struct table_desc *t, const struct index_desc *
 
 status partition_refuse_options(PgQuery__Node *const *options, size_t count)
 {
-    return count == 0
-               ? STATUS_OK
-               : status_hint(status_new(ST_INVALID_PARAMETER_VALUE, "unrecognized parameter \"%s\"",
-                                        options[0]->def_elem->defname),
-                             "Set storage parameters on the partitions instead.");
+    for (size_t i = 0; i < count; i++)
+        if (!is_upkeep_option(options[i]->def_elem->defname))
+            return status_hint(status_new(ST_INVALID_PARAMETER_VALUE,
+                                          "unrecognized parameter \"%s\"",
+                                          options[i]->def_elem->defname),
+                               "Set storage parameters on the partitions instead.");
+    return STATUS_OK;
 }

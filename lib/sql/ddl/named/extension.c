@@ -42,20 +42,11 @@ status option_name(const PgQuery__DefElem *option, struct written_name *out)
 
 /* ---- the views of an extension ---- */
 
-static const char *quoted(const struct ddl *d, const char *name)
-{
-    struct buf text SCOPED(buf);
-
-    buf_init_in(&text, d->a);
-    reg_quote_identifier(slice_cstr(name), &text);
-    return arena_cstr(d->a, buf_slice(&text));
-}
-
 static status create_views(const struct ddl *d, const struct extension *e, const char *schema,
                            struct named_desc *n)
 {
     struct buf oids SCOPED(buf);
-    const char     *in = quoted(d, schema);
+    const char     *in = quoted_name(d->a, schema);
 
     buf_init_in(&oids, d->a);
     for (const char *const *call = e->views; *call != NULL; call++) {
@@ -71,7 +62,62 @@ static status create_views(const struct ddl *d, const struct extension *e, const
     return catalog_put_named(d->v, n);
 }
 
-/* Drop the views of an extension, or move them to `schema`. */
+/* ---- the tables of an extension ---- */
+
+/* Run the statements as the bootstrap role, with only built-in names. */
+static status run_script(const struct ddl *d, const char *text)
+{
+    static const char *const builtin_path[] = {"pg_catalog", "pg_temp"};
+    size_t                   count;
+    const char *const       *path = catalog_view_search_path(d->v, &count);
+    struct actor             user = ddl_act_as(d, OID_ROLE_BOOTSTRAP);
+
+    catalog_view_set_search_path(d->v, builtin_path, ARRAY_LEN(builtin_path));
+    status st = ddl_run_text(d, text);
+
+    catalog_view_set_search_path(d->v, path, count);
+    ddl_act_again(d, user);
+    return st;
+}
+
+static status create_own_schema(const struct ddl *d, const struct extension *e,
+                                const PgQuery__DefElem *option, const struct schema_desc **out)
+{
+    if (option != NULL && !ddl_equal(defelem_text(d, option), "pg_catalog"))
+        ddl_notice(d, status_new(ST_SUCCESS,
+                                 "extension \"%s\" is always installed in schema \"pg_catalog\"",
+                                 e->name));
+    TRY_RETURN(run_script(d, arena_printf(d->a, "CREATE SCHEMA %s", e->tables->schema)));
+    return catalog_schema_by_name(d->v, e->tables->schema, out);
+}
+
+static status create_tables(const struct ddl *d, const struct extension_tables *t,
+                            struct named_desc *n)
+{
+    const char     *creator = quoted_name(d->a, d->c->user);
+    struct buf oids SCOPED(buf);
+
+    TRY_RETURN(run_script(d, t->definition));
+    if (!access_is_superuser(d->v, d->c->user_oid))
+        TRY_RETURN(
+            run_script(d, arena_printf(d->a,
+                                       "GRANT USAGE ON SCHEMA %s TO %s WITH GRANT OPTION; "
+                                       "GRANT EXECUTE ON FUNCTION %s TO %s WITH GRANT OPTION",
+                                       t->schema, creator, t->reserved, creator)));
+    buf_init_in(&oids, d->a);
+    for (const struct extension_relation *r = t->relations; r->name != NULL; r++) {
+        TRY_RETURN(
+            run_script(d, arena_printf(d->a, "GRANT SELECT%s ON %s.%s TO PUBLIC",
+                                       r->public_deletes ? ", DELETE" : "", t->schema, r->name)));
+        buf_put_u32le(&oids, catalog_relation_oid(d->v, t->schema, r->name));
+    }
+    n->data = arena_copy(d->a, buf_slice(&oids));
+    return catalog_put_named(d->v, n);
+}
+
+/* ---- dropping and moving ---- */
+
+/* Drop the relations of an extension, or move them to `schema`. */
 static status change_views(const struct ddl *d, const PgQuery__Node *name, const char *schema,
                            bool cascade)
 {
@@ -83,6 +129,8 @@ static status change_views(const struct ddl *d, const PgQuery__Node *name, const
     TRY_RETURN(catalog_find_named(d->v, OBJECT_EXTENSION, NULL, ddl_node_string(name), &found));
     if (found == NULL || found->data.size == 0)
         return STATUS_OK;
+    if (schema != NULL && extension_at(found->number)->tables != NULL)
+        return ddl_unsupported("extension \"%s\" does not support SET SCHEMA", found->name);
     TRY_RETURN(named_lock_by_oid(d, found->oid, false, &n));
     for (size_t at = 0; at + 4 <= n->data.size; at += 4) {
         struct drop_item item = {.kind = DROP_RELATION, .oid = get_u32le(n->data.data + at)};
@@ -93,9 +141,10 @@ static status change_views(const struct ddl *d, const PgQuery__Node *name, const
             TRY_RETURN(drop_items(d, &item, 1, cascade));
         else if (view != NULL)
             TRY_RETURN(ddl_run_text(
-                d, arena_printf(d->a, "ALTER VIEW %s.%s SET SCHEMA %s",
-                                quoted(d, catalog_peek_schema(d->v, view->schema_oid)->name),
-                                quoted(d, view->name), quoted(d, schema))));
+                d,
+                arena_printf(d->a, "ALTER VIEW %s.%s SET SCHEMA %s",
+                             quoted_name(d->a, catalog_peek_schema(d->v, view->schema_oid)->name),
+                             quoted_name(d->a, view->name), quoted_name(d->a, schema))));
     }
     return STATUS_OK;
 }
@@ -184,7 +233,7 @@ static status add_required(const struct ddl *d, const char *name, const PgQuery_
     if (found == NULL) {
         ddl_notice(d, status_new(ST_SUCCESS, "installing required extension \"%s\"", name));
         TRY_RETURN(ddl_run_text(d, arena_printf(d->a, "CREATE EXTENSION IF NOT EXISTS %s SCHEMA %s",
-                                                name, quoted(d, schema))));
+                                                name, quoted_name(d->a, schema))));
         TRY_RETURN(catalog_find_named(d->v, OBJECT_EXTENSION, NULL, name, &found));
     }
     if (found == NULL)
@@ -232,7 +281,8 @@ status ddl_create_extension(const struct ddl *d, const PgQuery__CreateExtensionS
     TRY_RETURN(catalog_claim_name(d->v, OBJECT_EXTENSION, d->c->database_oid, e->name, &n.oid));
     if (n.oid != 0)
         return exists_already(d, s);
-    TRY_RETURN(choose_schema(d, options[SCHEMA], &schema));
+    TRY_RETURN(e->tables != NULL ? create_own_schema(d, e, options[SCHEMA], &schema)
+                                 : choose_schema(d, options[SCHEMA], &schema));
     if (e->requires != NULL)
         TRY_RETURN(add_required(d, e->requires, options[CASCADE], schema->name, &n));
     TRY_RETURN(claim_type_names(d, e, schema->oid));
@@ -245,6 +295,8 @@ status ddl_create_extension(const struct ddl *d, const PgQuery__CreateExtensionS
     n.number = e->number;
     n.comment = e->comment;
     TRY_RETURN(catalog_put_named(d->v, &n));
+    if (e->tables != NULL)
+        return create_tables(d, e->tables, &n);
     return e->views != NULL ? create_views(d, e, schema->name, &n) : STATUS_OK;
 }
 
@@ -264,14 +316,23 @@ status ddl_alter_extension(const struct ddl *d, const PgQuery__AlterExtensionStm
     return STATUS_OK;
 }
 
-status extension_drop_views(const struct ddl *d, const PgQuery__DropStmt *s)
+status extension_drop(const struct ddl *d, const PgQuery__DropStmt *s)
 {
-    if (s->remove_type != PG_QUERY__OBJECT_TYPE__OBJECT_EXTENSION)
-        return STATUS_OK;
-    for (size_t i = 0; i < s->n_objects; i++)
-        TRY_RETURN(change_views(d, s->objects[i], NULL,
-                                s->behavior == PG_QUERY__DROP_BEHAVIOR__DROP_CASCADE));
-    return STATUS_OK;
+    bool              cascade = s->behavior == PG_QUERY__DROP_BEHAVIOR__DROP_CASCADE;
+    struct drop_item *schemas = ARENA_ARRAY(d->a, struct drop_item, s->n_objects);
+    size_t            count = 0;
+
+    for (size_t i = 0; i < s->n_objects; i++) {
+        const struct named_desc *n;
+
+        TRY_RETURN(change_views(d, s->objects[i], NULL, cascade));
+        TRY_RETURN(
+            catalog_find_named(d->v, OBJECT_EXTENSION, NULL, ddl_node_string(s->objects[i]), &n));
+        if (n != NULL && extension_at(n->number)->tables != NULL)
+            schemas[count++] = (struct drop_item){.kind = DROP_SCHEMA, .oid = n->schema_oid};
+    }
+    TRY_RETURN(named_drop(d, s));
+    return count > 0 ? drop_items(d, schemas, count, cascade) : STATUS_OK;
 }
 
 status extension_move_views(const struct ddl *d, const PgQuery__AlterObjectSchemaStmt *s)

@@ -18,7 +18,7 @@ status ddl_alter_search_config(const struct ddl *d, const PgQuery__AlterTSConfig
 
 /* Call before named.c drops or moves an extension: does the same with the extension's views. Does
  * nothing for other objects. */
-status extension_drop_views(const struct ddl *d, const PgQuery__DropStmt *s) MUST_CHECK;
+status extension_drop(const struct ddl *d, const PgQuery__DropStmt *s) MUST_CHECK;
 status extension_move_views(const struct ddl *d, const PgQuery__AlterObjectSchemaStmt *s)
     MUST_CHECK;
 /* Dumps of old servers repeat the comment of plpgsql, which is not stored. */

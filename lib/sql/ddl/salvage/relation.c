@@ -10,17 +10,9 @@ static uint32_t either(uint32_t x, uint32_t y)
     return x != 0 ? x : y;
 }
 
-static const char *quoted(struct arena *a, const char *name)
-{
-    SCOPED(buf) struct buf out = {.heap = arena_heap(a)};
-
-    reg_quote_identifier(slice_cstr(name), &out);
-    return arena_cstr(a, buf_slice(&out));
-}
-
 static const char *qualified(struct arena *a, const char *schema, const char *name)
 {
-    return arena_printf(a, "%s.%s", quoted(a, schema), quoted(a, name));
+    return arena_printf(a, "%s.%s", quoted_name(a, schema), quoted_name(a, name));
 }
 
 static const char *sql_name(const struct planner *p, const struct table_desc *t)
@@ -28,7 +20,7 @@ static const char *sql_name(const struct planner *p, const struct table_desc *t)
     const struct salvage_object *schema = planner_find(p, REFERENCE_SCHEMA, t->schema_oid);
 
     return schema != NULL ? qualified(p->a, schema->now.schema->name, t->name)
-                          : quoted(p->a, t->name);
+                          : quoted_name(p->a, t->name);
 }
 
 static const struct table_desc *find_table(const void *planner, uint32_t oid)
@@ -84,7 +76,7 @@ static uint32_t missing_in_expression(struct planner *p, const struct table_desc
     for (size_t i = 0; text != NULL && i < t->column_count; i++) {
         uint32_t missing = missing_in_column(p, t->oid, t->columns[i].number, is_key);
 
-        if (missing != 0 && stored_text_has_words(text, quoted(p->a, t->columns[i].name)))
+        if (missing != 0 && stored_text_has_words(text, quoted_name(p->a, t->columns[i].name)))
             return missing;
     }
     return missing_in_text(p, text);
@@ -339,7 +331,7 @@ static bool report_guard(struct planner *p, bool is_trigger, const char *name, u
     if (!p->s->is_for_restore) {
         f->action = "may guard the table: replace it, or drop it";
         f->statement = arena_printf(p->a, "DROP %s %s ON %s", is_trigger ? "TRIGGER" : "RULE",
-                                    quoted(p->a, name), sql_name(p, p->object->now.table));
+                                    quoted_name(p->a, name), sql_name(p, p->object->now.table));
     }
     return p->s->is_for_restore;
 }

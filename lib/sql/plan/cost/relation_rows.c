@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "sql/bind/row_spool.h"
 #include "sql/catalog/named/routine.h"
 #include "sql/plan/cost/param_estimates.h"
 
@@ -68,6 +69,10 @@ void estimate_function(struct level *lv, struct rel *r)
 {
     struct expr *e = r->ref->function;
 
+    if (r->ref->row_spool != NULL && r->ref->row_spool->spool != NULL) {
+        r->raw_rows = (double)MAX(r->ref->row_spool->count, UINT64_C(1));
+        return;
+    }
     r->raw_rows = r->ref->several_functions ? 1 : rows_of_call(lv, e);
     for (size_t i = 0; r->ref->several_functions && i < e->list.count; i++) {
         double rows = rows_of_call(lv, e->list.args[i]);

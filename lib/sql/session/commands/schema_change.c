@@ -248,6 +248,7 @@ static struct ddl_hooks hooks_of(struct sql_session *s, slice text, bool is_alon
     return (struct ddl_hooks){.job_text = is_alone ? describe_job(s, text) : SLICE_EMPTY,
                               .outer = s->utility != NULL ? &s->utility->run : NULL,
                               .before_filling = before_filling,
+                              .is_upkeep = s->is_upkeep,
                               .tiny_jobs = s->server->options.tiny_jobs};
 }
 

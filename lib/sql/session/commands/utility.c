@@ -2,11 +2,13 @@
  * their own. */
 #include "base/assert.h"
 #include "sql/copy/copy.h"
+#include "sql/parse/own_syntax.h"
 #include "sql/session/server/workers.h"
 #include "sql/sequence/sequence.h"
 #include "sql/ddl/temporary.h"
 #include "sql/session/commands/utility.h"
 #include "sql/session/copy_input.h"
+#include "sql/statement/restore_rows.h"
 #include "sql/types/type.h"
 
 /* ---- generated rows ---- */
@@ -53,6 +55,14 @@ status utility_copy(struct sql_session *s, struct utility_call *u)
     if (s->copy_input != NULL && u->node->copy_stmt->is_from)
         client.sink = copy_input_sink(s->copy_input);
     TRY_RETURN(copy_run(&client, u->node->copy_stmt, u->text, &u->rows));
+    s->statement_rows = u->rows;
+    return STATUS_OK;
+}
+
+status utility_restore_rows(struct sql_session *s, struct utility_call *u)
+{
+    TRY_RETURN(restore_rows(&s->context, own_syntax_of(u->node), u->text.data,
+                            s->utility != NULL ? &s->utility->run : NULL, &u->rows));
     s->statement_rows = u->rows;
     return STATUS_OK;
 }

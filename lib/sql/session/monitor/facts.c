@@ -198,7 +198,13 @@ static status facts_log_position(struct sql_context *c, uint64_t *out)
     return peers_log_position(c->session, out);
 }
 
+static void facts_switch_time(struct sql_context *c, struct historical_read *read)
+{
+    historical_switch(c->session, read);
+}
+
 const struct sql_facts session_facts = {.admit = plan_admit,
+                                        .switch_time = facts_switch_time,
                                         .log_position = facts_log_position,
                                         .tenants = usage_list,
                                         .note_write = quota_note_table,

@@ -1,6 +1,7 @@
 /* The server of one thread: creating and freeing it, and listing its sessions and counters. */
 #include "env/fiber_stop.h"
 #include "sql/session/monitor/wait_history.h"
+#include "sql/session/scheduler/scheduler.h"
 #include "sql/session/session.h"
 
 #include "base/assert.h"
@@ -172,6 +173,8 @@ status sql_server_new(struct env *env, struct catalog *c, struct txn_system *txn
         st = temp_sweeper_start(&s->background, &s->temp_sweeper);
     if (st_ok(st))
         st = env_spawn(env, "history quotas", history_quota_main, s, &s->history_watcher);
+    if (st_ok(st))
+        st = env_spawn(env, "sql scheduler", scheduler_main, s, &s->scheduler);
     if (!st_ok(st)) {
         sql_server_free(s);
         return st;
@@ -212,6 +215,7 @@ void sql_server_free(struct sql_server *s)
 {
     if (s == NULL)
         return;
+    fiber_stop(s->scheduler);
     ASSERT(s->session_count == 0);
     yields_set_disturber(s->env, DISTURB_PLANS, NULL, NULL);
     lock_log_stop(s->lock_log);

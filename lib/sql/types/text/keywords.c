@@ -212,3 +212,11 @@ void quote_identifier_always(slice name, struct buf *out)
     quote_doubling(name, '"', '"', out);
     buf_put_u8(out, '"');
 }
+
+const char *quoted_name(struct arena *a, const char *name)
+{
+    SCOPED(buf) struct buf text = {.heap = arena_heap(a)};
+
+    reg_quote_identifier(slice_cstr(name), &text);
+    return arena_cstr(a, buf_slice(&text));
+}

@@ -5,6 +5,7 @@
 #include <stdbool.h>
 
 #include "base/buf.h"
+#include "base/arena.h"
 #include "base/slice.h"
 #include "sql/context.h"
 
@@ -28,12 +29,14 @@ const struct sql_keyword *sql_newer_keyword_find(slice word);
 bool sql_is_keyword(slice word);
 
 /* Append an identifier, in double quotes if the dialect requires them. */
-void quote_identifier_in(enum dialect dialect, slice name, struct buf *out);
+void        quote_identifier_in(enum dialect dialect, slice name, struct buf *out);
 /* The same for output, which obeys quote_all_identifiers. `c` may be NULL. */
-void quote_identifier_for(const struct sql_context *c, slice name, struct buf *out);
+void        quote_identifier_for(const struct sql_context *c, slice name, struct buf *out);
 /* Always with double quotes. */
-void quote_identifier_always(slice name, struct buf *out);
+void        quote_identifier_always(slice name, struct buf *out);
 /* As the dialect 15 requires: for messages, and for SQL that parse_statements() reads. */
-void reg_quote_identifier(slice name, struct buf *out);
+void        reg_quote_identifier(slice name, struct buf *out);
+/* The same, in `a`. */
+const char *quoted_name(struct arena *a, const char *name);
 
 #endif

@@ -1,0 +1,430 @@
+/* For each table, one query finds the keys that match now, and a historical one the old rows. Then a
+ * single statement writes to all tables, so foreign keys are checked at its end, in any order. */
+#include "sql/statement/restore_rows.h"
+
+#include "sql/bind/row_spool.h"
+#include "sql/catalog/history/historical_view.h"
+#include "sql/catalog/partition.h"
+#include "sql/catalog/primary_key.h"
+#include "sql/parse/own_syntax.h"
+#include "sql/statement/past_rows.h"
+#include "sql/types/text/keywords.h"
+#include "txn/exempt.h"
+
+enum { TABLES_MAX = 256 };
+enum write { DELETES, UPDATES, INSERTS, WRITE_KINDS };
+
+/* Without a key, the address identifies a row. This one equals all its versions. */
+#define ADDRESS "pg_catalog.regexp_replace(ctid::pg_catalog.text, 'v[0-9]+', '')::pg_catalog.tid"
+
+/* A column that the table had then, and still has. */
+struct shared_column {
+    const struct column_desc *now;             /* NULL: ctid */
+    const char               *name, *old_name; /* quoted */
+    const char               *label;           /* in the row spools */
+    bool                      is_key;
+};
+
+struct restored {
+    const struct table_desc *table;
+    const char              *name, *old_name; /* qualified */
+    const char              *alias;
+    slice                    condition;
+    struct shared_column    *columns;
+    size_t                   column_count;
+    struct row_spool        *matching, *old; /* keys that match now; rows as they were */
+};
+
+struct restore {
+    struct sql_context *c;
+    struct arena       *a;
+    struct inner_params params;
+    struct past         past;
+    struct restored    *tables;
+    size_t              count;
+    struct row_spool   *sets;
+    uint64_t            written;
+};
+
+/* ---- names ---- */
+
+static const char *qualified(struct arena *a, const char *schema, const char *name)
+{
+    return schema[0] != '\0'
+               ? arena_printf(a, "%s.%s", quoted_name(a, schema), quoted_name(a, name))
+               : quoted_name(a, name);
+}
+
+static const char *name_in(struct arena *a, const struct catalog_view *v,
+                           const struct table_desc *t)
+{
+    return qualified(a, catalog_peek_schema(v, t->schema_oid)->name, t->name);
+}
+
+status restore_rows_find_params(struct sql_context *c, struct prepared *p)
+{
+    const struct own_syntax *own = own_syntax_of(p->node);
+    struct prepared         *all = prepared_new(c, "");
+    SCOPED(buf) struct buf   sql = {0};
+
+    buf_append_cstr(&sql, "SELECT 1");
+    for (size_t i = 0; i < own->names->n_items; i++) {
+        const PgQuery__RangeVar *r = own->names->items[i]->range_var;
+
+        buf_printf(&sql, ", (SELECT 1 FROM %s WHERE (%.*s))",
+                   qualified(all->arena, r->schemaname, r->relname), SLICE_FMT(own->conditions[i]));
+    }
+    prepared_set_param_types(all, p->param_types, p->param_count);
+    status st = prepared_parse(c, all, buf_slice(&sql));
+
+    if (st_ok(st))
+        st = prepared_bind(c, all);
+    if (st_ok(st))
+        prepared_set_param_types(p, all->param_types, all->param_count);
+    prepared_unref(all);
+    return status_in_query(st, sql.data, sql.size);
+}
+
+/* ---- tables ---- */
+
+static status lock_table(struct restore *r, const PgQuery__RangeVar *name, struct restored *x)
+{
+    struct catalog_view     *v = r->c->catalog;
+    const char              *schema = cstr_or_null(name->schemaname);
+    const struct table_desc *t;
+
+    if (name->catalogname[0] != '\0' && strcmp(name->catalogname, r->c->database) != 0)
+        return status_new(ST_FEATURE_NOT_SUPPORTED,
+                          "cross-database references are not implemented");
+    TRY_RETURN(catalog_lock_by_name(v, schema, name->relname, TABLE_LOCK_WRITE, &t));
+    if (t == NULL)
+        return catalog_relation_missing(v, schema, name->relname);
+    if (t->kind != RELATION_TABLE || t->virtual_table != NULL || t->view_text != NULL)
+        return status_new(ST_WRONG_OBJECT_TYPE, "\"%s\" is not a table", t->name);
+    if (t->hierarchy.child_count > 0 && !table_is_partitioned(t))
+        return status_new(ST_FEATURE_NOT_SUPPORTED,
+                          "RESTORE TABLE ... WHERE is not supported for table \"%s\", which has "
+                          "inheritance children",
+                          t->name);
+    for (const struct restored *other = r->tables; other < x; other++)
+        if (other->table->oid == t->oid || hierarchy_descends(v, t, other->table->oid) ||
+            hierarchy_descends(v, other->table, t->oid))
+            return status_new(ST_DUPLICATE_TABLE, "table \"%s\" is specified more than once",
+                              t->name);
+    x->table = t;
+    x->name = name_in(r->a, v, t);
+    x->alias = quoted_name(r->a, t->name);
+    return STATUS_OK;
+}
+
+static bool has_column(const struct table_desc *t, int16_t number)
+{
+    return (size_t)number <= t->column_count && !t->columns[number - 1].dropped;
+}
+
+/* Whether the index identifies rows, and did so at that time. */
+static bool is_key_since(const struct index_desc *x, const struct table_desc *now,
+                         const struct table_desc *then)
+{
+    for (size_t i = 0; i < x->part_count; i++) {
+        int16_t number = x->parts[i].column;
+
+        if (number == 0 || !has_column(then, number) || !now->columns[number - 1].not_null)
+            return false;
+    }
+    return index_is_unique_key(x) && x->state == INDEX_PUBLIC && x->predicate_text == NULL &&
+           x->part_count > 0;
+}
+
+static const struct index_desc *find_key(const struct table_desc *now,
+                                         const struct table_desc *then)
+{
+    const struct index_desc *key = NULL;
+
+    for (const struct index_desc *x = now->indexes; x < now->indexes + now->index_count; x++)
+        if ((key == NULL || index_is_primary_key(x)) && is_key_since(x, now, then))
+            key = x;
+    return key;
+}
+
+static struct row_spool *add_set(struct restore *r, const struct restored *x, const char *name,
+                                 bool has_only_keys)
+{
+    struct row_spool *s = row_spool_new(
+        r->a, arena_printf(r->a, "linera_%s_%td", name, x - r->tables + 1), x->column_count);
+
+    for (const struct shared_column *k = x->columns; k < x->columns + x->column_count; k++)
+        if (k->is_key || !has_only_keys)
+            row_spool_add_column(s, k->label, k->now != NULL ? k->now->type : OID_TID,
+                                 k->now != NULL ? k->now->collation : 0);
+    row_spool_begin(s, r->c, r->a);
+    s->next = r->sets;
+    return r->sets = s;
+}
+
+/* Columns are paired by number, so a rename does not matter. */
+static status pair_columns(struct restore *r, struct restored *x)
+{
+    const struct table_desc *now = x->table,
+                            *then = catalog_peek_table(r->past.read->view, now->oid);
+
+    if (then == NULL)
+        return status_new(ST_UNDEFINED_TABLE, "table \"%s\" did not exist at that time", now->name);
+    const struct index_desc *key = find_key(now, then);
+
+    if (key == NULL && primary_key_index(now) != 0)
+        return status_hint(status_new(ST_FEATURE_NOT_SUPPORTED,
+                                      "table \"%s\" has no key that identifies its old rows",
+                                      now->name),
+                           "Use INSERT ... SELECT ... AS OF SYSTEM TIME.");
+    x->old_name = name_in(r->a, r->past.read->view, then);
+    x->columns = ARENA_ARRAY(r->a, struct shared_column, now->column_count + 1);
+    for (const struct column_desc *c = now->columns; c < now->columns + now->column_count; c++) {
+        bool is_key = false;
+
+        for (size_t i = 0; key != NULL && i < key->part_count; i++)
+            is_key |= key->parts[i].column == c->number;
+        if (c->dropped || !has_column(then, c->number) || (c->generated_stored && !is_key))
+            continue;
+        x->columns[x->column_count++] = (struct shared_column){
+            c, quoted_name(r->a, c->name), quoted_name(r->a, then->columns[c->number - 1].name),
+            arena_printf(r->a, "linera_%d", c->number), is_key};
+    }
+    if (x->column_count == 0)
+        return status_new(ST_WRONG_STATE, "table \"%s\" has none of its columns of that time",
+                          now->name);
+    if (key == NULL)
+        x->columns[x->column_count++] =
+            (struct shared_column){NULL, "ctid", "ctid", "linera_0", true};
+    x->matching = add_set(r, x, "matching", true);
+    x->old = add_set(r, x, "old", false);
+    return STATUS_OK;
+}
+
+/* ---- generating SQL ---- */
+
+typedef bool column_filter(const struct shared_column *k);
+
+static bool is_any(UNUSED const struct shared_column *k)
+{
+    return true;
+}
+
+static bool is_key(const struct shared_column *k)
+{
+    return k->is_key;
+}
+
+static bool is_inserted(const struct shared_column *k)
+{
+    return k->now != NULL && !k->now->generated_stored;
+}
+
+static bool is_updated(const struct shared_column *k)
+{
+    return is_inserted(k) && k->now->identity != IDENTITY_ALWAYS;
+}
+
+/* Repeat the pattern for some columns. In it, N is the column's name, O its old name, and L its
+ * label. A name that is the whole pattern is read as a value. */
+static const char *list(const struct restore *r, const struct restored *x, column_filter *filter,
+                        const char *pattern, const char *separator)
+{
+    SCOPED(buf) struct buf text = {0};
+
+    for (const struct shared_column *k = x->columns; k < x->columns + x->column_count; k++) {
+        if (!filter(k))
+            continue;
+        buf_append_cstr(&text, text.size > 0 ? separator : "");
+        if (k->now == NULL && pattern[0] != 'L' && pattern[1] == '\0') {
+            buf_append_cstr(&text, ADDRESS);
+            continue;
+        }
+        for (const char *at = pattern; *at != '\0'; at++)
+            buf_append_cstr(&text, *at == 'N'   ? k->name
+                                   : *at == 'O' ? k->old_name
+                                   : *at == 'L' ? k->label
+                                                : (char[]){*at, '\0'});
+    }
+    return arena_cstr(r->a, buf_slice(&text));
+}
+
+static struct inner_query query_of(const struct restore *r, const char *sql)
+{
+    return (struct inner_query){
+        .text = slice_cstr(sql), .params = r->params, .row_spools = r->sets};
+}
+
+/* ---- reading ---- */
+
+/* The commit does not validate this scan, or it would conflict with all writers of the table. A
+ * row that begins to match meanwhile counts as a later write. */
+static status find_matching(struct restore *r, const struct restored *x)
+{
+    struct inner_query q =
+        query_of(r, arena_printf(r->a, "SELECT %s FROM %s WHERE (%.*s)",
+                                 list(r, x, is_key, "N", ", "), x->name, SLICE_FMT(x->condition)));
+    struct txn_cursor *loose;
+
+    q.sink = row_spool_take;
+    q.sink_arg = x->matching;
+    q.fault = "the condition of RESTORE TABLE cannot write";
+    TRY_RETURN(txn_open_loose(r->c->txn, &loose));
+    bool   was_loose = txn_set_loose(r->c->txn, true);
+    status st = inner_query_run(r->c, &q);
+
+    txn_set_loose(r->c->txn, was_loose);
+    txn_cursor_close(loose);
+    return st;
+}
+
+static status find_old(struct restore *r, const struct restored *x)
+{
+    const char *select = arena_printf(r->a, "SELECT %s FROM %s %s", list(r, x, is_any, "O", ", "),
+                                      x->old_name, x->alias);
+
+    TRY_RETURN(past_fill(
+        &r->past,
+        query_of(r, arena_printf(r->a, "%s WHERE (%.*s)", select, SLICE_FMT(x->condition))),
+        x->old));
+    if (x->matching->count == 0)
+        return STATUS_OK;
+    return past_fill(
+        &r->past,
+        query_of(r, arena_printf(r->a, "%s, %s WHERE %s AND (%.*s) IS NOT TRUE", select,
+                                 x->matching->name, list(r, x, is_key, "O = L", " AND "),
+                                 SLICE_FMT(x->condition))),
+        x->old);
+}
+
+/* ---- writing ---- */
+
+/* Each returns NULL if it has nothing to do. */
+static const char *deletion(const struct restore *r, const struct restored *x)
+{
+    if (x->matching->count == 0)
+        return NULL;
+    return arena_printf(
+        r->a,
+        "DELETE FROM %s USING (SELECT * FROM %s EXCEPT SELECT %s FROM %s) linera_new "
+        "WHERE %s",
+        x->name, x->matching->name, list(r, x, is_key, "L", ", "), x->old->name,
+        list(r, x, is_key, "N = L", " AND "));
+}
+
+static const char *update(const struct restore *r, const struct restored *x)
+{
+    const char *assignments = list(r, x, is_updated, "N = L", ", ");
+
+    if (assignments[0] == '\0' || x->old->count == 0)
+        return NULL;
+    return arena_printf(r->a,
+                        "UPDATE %s SET %s FROM %s WHERE %s "
+                        "AND pg_catalog.record_image_ne(ROW(%s), ROW(%s))",
+                        x->name, assignments, x->old->name, list(r, x, is_key, "N = L", " AND "),
+                        list(r, x, is_updated, "N", ", "), list(r, x, is_updated, "L", ", "));
+}
+
+static const char *insertion(const struct restore *r, const struct restored *x)
+{
+    if (x->old->count == 0)
+        return NULL;
+    return arena_printf(r->a,
+                        "INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE SELECT %s FROM %s "
+                        "WHERE NOT EXISTS (SELECT FROM %s WHERE %s)",
+                        x->name, list(r, x, is_inserted, "N", ", "),
+                        list(r, x, is_inserted, "L", ", "), x->old->name, x->name,
+                        list(r, x, is_key, "N = L", " AND "));
+}
+
+static status report(void *restore, const struct batch *b)
+{
+    struct restore *r = restore;
+    size_t          at = batch_live_row(b, 0);
+
+    for (size_t i = 0; i < r->count; i++) {
+        long long counts[WRITE_KINDS];
+
+        for (size_t kind = 0; kind < WRITE_KINDS; kind++) {
+            counts[kind] = b->columns[kind * r->count + i].values[at].i;
+            r->written += (uint64_t)counts[kind];
+        }
+        r->c->notice(r->c, "NOTICE",
+                     status_new(ST_SUCCESS,
+                                "table \"%s\": %lld inserted, %lld updated, %lld deleted",
+                                r->tables[i].table->name, counts[INSERTS], counts[UPDATES],
+                                counts[DELETES]));
+    }
+    return STATUS_OK;
+}
+
+/* The writes run in the order of the select list. Deletions come first, to free unique values. */
+static status write_all(struct restore *r)
+{
+    static const char *(*const generators[WRITE_KINDS])(
+        const struct restore *, const struct restored *) = {deletion, update, insertion};
+    SCOPED(buf) struct buf with = {0}, counts = {0};
+
+    for (size_t i = 0; i < WRITE_KINDS * r->count; i++) {
+        const char *sql = generators[i / r->count](r, &r->tables[i % r->count]);
+
+        buf_append_cstr(&counts, i > 0 ? ", " : " SELECT ");
+        if (sql == NULL) {
+            buf_append_cstr(&counts, "0::bigint");
+            continue;
+        }
+        buf_printf(&with, "%s linera_write_%zu AS (%s RETURNING 1)", with.size > 0 ? "," : "WITH",
+                   i, sql);
+        buf_printf(&counts, "(SELECT pg_catalog.count(*) FROM linera_write_%zu)", i);
+    }
+    buf_append_slice(&with, buf_slice(&counts));
+    struct inner_query q = query_of(r, buf_cstr(&with));
+
+    q.sink = report;
+    q.sink_arg = r;
+    q.avoids_scans = true;
+    txn_step_within_statement(r->c->txn);
+    return inner_query_run(r->c, &q);
+}
+
+static status read_all(struct restore *r)
+{
+    for (struct restored *x = r->tables; x < r->tables + r->count; x++) {
+        TRY_RETURN(pair_columns(r, x));
+        past_switch(&r->past, false);
+        TRY_RETURN(find_matching(r, x));
+        past_switch(&r->past, true);
+        TRY_RETURN(find_old(r, x));
+    }
+    return STATUS_OK;
+}
+
+status restore_rows(struct sql_context *c, const struct own_syntax *own, const char *text,
+                    const struct runner *params, uint64_t *count)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(c->env), c->account);
+    struct restore              r = {.c = c,
+                                     .a = a,
+                                     .params = inner_params_of(params),
+                                     .tables = ARENA_ARRAY(a, struct restored, own->names->n_items),
+                                     .count = own->names->n_items};
+
+    if (r.count > TABLES_MAX)
+        return status_new(ST_LIMIT_EXCEEDED,
+                          "RESTORE TABLE ... WHERE has %zu tables, maximum is %d", r.count,
+                          TABLES_MAX);
+    for (size_t i = 0; i < r.count; i++) {
+        r.tables[i].condition = own->conditions[i];
+        TRY_RETURN(lock_table(&r, own->names->items[i]->range_var, &r.tables[i]));
+    }
+    TRY_RETURN(txn_take_certain_snapshot(c->txn));
+    status st = past_enter(c, a, own, text, params, &r.past);
+
+    if (st_ok(st))
+        st = read_all(&r);
+    past_leave(&r.past);
+    TRY_RETURN(st);
+    TRY_RETURN(write_all(&r));
+    *count = r.written;
+    return STATUS_OK;
+}
