@@ -25,7 +25,7 @@ VERSION := $(shell sed -n 's/^.define LINERA_VERSION  *"\(.*\)"/\1/p' lib/base/v
 
 # ---- what comes from Debian: packages.txt is the one list, scripts/deps installs it -------------------
 PKGS      := libuv libssl libcrypto libsodium libcurl libcjson libpq readline liblz4 \
-             libzstd zlib libzip libxxhash gmp icu-i18n icu-uc libpcre2-8 libprotobuf-c
+             libzstd zlib libzip libxxhash gmp icu-i18n icu-uc libpcre2-8 libprotobuf-c ldap lber cjose jansson
 PKG_CFLAGS := $(patsubst -I%,-isystem %,$(filter-out -I/usr/include,$(shell pkg-config --cflags-only-I $(PKGS) 2>/dev/null)))
 # scripts/fetch-parser fills PARSER unless the system has libpg_query 17. The folder need not exist.
 PARSER     := build/parser

@@ -452,7 +452,8 @@ status errno_status(int error, const char *fmt, ...) PRINTF(2, 3) MUST_CHECK;
 /* The pool for confined file calls. A hung network share must not block the store's I/O threads. */
 #define POOL_CONFINED ((enum env_pool)(ENV_POOL_COUNT + 1))
 #define POOL_HTTP     ((enum env_pool)(ENV_POOL_COUNT + 2))
-enum { POOL_ALL_COUNT = ENV_POOL_COUNT + 3 };
+#define POOL_LDAP     ((enum env_pool)(ENV_POOL_COUNT + 3))
+enum { POOL_ALL_COUNT = ENV_POOL_COUNT + 4 };
 
 static inline bool env_is_simulated(const struct env *env)
 {

@@ -17,7 +17,8 @@ struct env_http_request {
     slice              body;
     const char        *ca_file; /* the only trusted CAs; NULL: the system's */
     size_t             answer_size_max;
-    unsigned           stall_s; /* timeout for connecting, and for a stalled transfer */
+    unsigned           stall_s;     /* timeout for connecting, and for a stalled transfer */
+    uint64_t           deadline_us; /* for the whole request; 0: none */
 };
 
 struct env_http_answer {
@@ -30,7 +31,7 @@ struct env_http_answer {
 
 /* Returns OK for any complete response. The caller must call buf_deinit() on out->body, even after
  * an error. CONNECTION_FAILURE: a retry may succeed. CONFIG_ERROR: the certificate is not trusted,
- * or libcurl is missing. LIMIT_EXCEEDED: the response is too long. CANCELLED. */
+ * or libcurl is missing. LIMIT_EXCEEDED: the response is too long. TIMED_OUT, CANCELLED. */
 status MAY_YIELD env_http(struct env *env, const struct env_http_request *request,
                           struct env_http_answer *out) MUST_CHECK;
 

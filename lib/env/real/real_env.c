@@ -255,6 +255,7 @@ status real_env_new(const struct env_options *options, struct env *store_thread,
     env_init(&r->base, &real_ops, heap, o.name, seed, &r->stacks);
     list_init(&r->signals);
     env_sem_init(&r->http_slots, HTTP_THREADS);
+    env_sem_init(&r->ldap_slots, LDAP_THREADS);
     r->descriptors =
         store_thread != NULL ? real_env(store_thread)->descriptors : &r->own_descriptors;
     if (store_thread != NULL)

@@ -261,7 +261,7 @@ static status MAY_YIELD run_transfer(struct env *env, struct transfer *t)
     env_cond_init(&t->ended);
     TRY_RETURN(env_spawn(env, "http-request", offload_transfer, t, &f));
     while (st_ok(st) && !t->has_ended)
-        st = env_wait(env, &t->ended, 0);
+        st = env_wait(env, &t->ended, t->request->deadline_us);
     atomic_store(&t->is_cancelled, true);
     fiber_join(f);
     env_cond_deinit(&t->ended);
@@ -275,7 +275,7 @@ status real_http(struct env *env, const struct env_http_request *request,
     struct transfer  t = {.env = r, .handle = r->http_handles, .request = request, .answer = out};
     status           st;
 
-    TRY_RETURN(env_sem_acquire(env, &r->http_slots, 1, 0));
+    TRY_RETURN(env_sem_acquire(env, &r->http_slots, 1, request->deadline_us));
     while (t.handle->is_taken)
         t.handle++;
     t.handle->is_taken = true;

@@ -63,7 +63,7 @@ struct descriptors {
     int              client_limit; /* clients with this descriptor or a higher one are rejected */
 };
 
-enum { HTTP_THREADS = 8 };
+enum { HTTP_THREADS = 8, LDAP_THREADS = 8 };
 
 /* libcurl handles for one request at a time. They cache its connections. */
 struct http_handle {
@@ -84,7 +84,7 @@ struct real_env {
     uint64_t              timer_armed_us; /* deadline the libuv timer is set for; 0 none */
     struct list           signals;
     struct disk_faults    disk;
-    struct env_sem        http_slots;
+    struct env_sem        http_slots, ldap_slots;
     struct http_handle    http_handles[HTTP_THREADS];
 
     struct offload_pool pools[POOL_ALL_COUNT];

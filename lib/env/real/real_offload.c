@@ -213,7 +213,8 @@ int real_offload_init(struct real_env *r, const struct env_options *o)
                  [ENV_POOL_SQL] = SQL_THREADS,
                  [POOL_LOOKUP] = 1,
                  [POOL_CONFINED] = CONFINED_THREADS,
-                 [POOL_HTTP] = HTTP_THREADS};
+                 [POOL_HTTP] = HTTP_THREADS,
+                 [POOL_LDAP] = LDAP_THREADS};
     int error = 0;
 
     pthread_mutex_init(&r->mutex, NULL);
