@@ -156,6 +156,28 @@ status words_prepare(struct arena *a, const char **text)
     return STATUS_OK;
 }
 
+const char *words_mask(struct arena *a, const char *text, const char *part, const char *mask)
+{
+    SCOPED(buf) struct buf out = {.heap = arena_heap(a)};
+    char                  *scratch = arena_alloc(a, strlen(text) + 1);
+    struct scanner         s = {.arena = a, .at = text};
+
+    while (*s.at != '\0') {
+        const char *start = s.at;
+        struct word w = {.text = ""};
+
+        s.to = scratch;
+        if (ascii_is_space(*s.at) || *s.at == ',' || *s.at == '#')
+            s.at++;
+        else
+            st_clear(scan_word(&s, &w));
+        buf_append_slice(&out, strstr(w.text, part) != NULL
+                                   ? slice_cstr(mask)
+                                   : slice_make(start, (size_t)(s.at - start)));
+    }
+    return arena_cstr(a, buf_slice(&out));
+}
+
 bool word_is_key(const struct word *w, const char *key)
 {
     return !w->is_quoted && strcmp(w->text, key) == 0;

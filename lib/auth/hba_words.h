@@ -36,6 +36,10 @@ status words_split(struct arena *a, const char *text, struct word_line **out, si
  * because stored texts must keep their meaning. */
 status words_prepare(struct arena *a, const char **text) MUST_CHECK;
 
+/* A copy of `text` in `a`, in which `mask` replaces every word that contains `part`. This includes
+ * the words of comments, which may be disabled lines. */
+const char *words_mask(struct arena *a, const char *text, const char *part, const char *mask);
+
 bool word_is_key(const struct word *w, const char *key);
 
 /* INVALID_PARAMETER_VALUE: "line N: ...". */

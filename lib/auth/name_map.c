@@ -4,7 +4,6 @@
 #include <pcre2.h>
 
 #include "auth/hba_words.h"
-#include "base/buf.h"
 
 enum { MATCH_STEPS_MAX = 10 * 1000 }; /* matching blocks the event loop */
 
@@ -81,26 +80,34 @@ static bool match(const struct name_mapping *m, const char *name, slice *group)
     return found > 0;
 }
 
-static bool allows(const struct name_mapping *m, const struct name_mapping *wanted)
+const char *name_mapping_apply(struct arena *a, const struct name_mapping *m, const char *name)
 {
-    SCOPED(buf) struct buf role = {0};
-    const char            *hole = strstr(m->role, "\\1");
-    slice                  group = SLICE_EMPTY;
+    const char *hole = strstr(m->role, "\\1");
+    slice       group = SLICE_EMPTY;
 
     if (m->name[0] != '/')
-        return strcmp(m->name, wanted->name) == 0 && strcmp(m->role, wanted->role) == 0;
-    if (!match(m, wanted->name, &group))
-        return false;
+        return strcmp(m->name, name) == 0 ? m->role : NULL;
+    if (!match(m, name, &group))
+        return NULL;
     if (hole == NULL)
-        return strcmp(m->role, wanted->role) == 0;
-    buf_printf(&role, "%.*s%.*s%s", (int)(hole - m->role), m->role, SLICE_FMT(group), hole + 2);
-    return group.data != NULL && slice_eq_cstr(buf_slice(&role), wanted->role);
+        return m->role;
+    if (group.data == NULL)
+        return NULL;
+    return arena_printf(a, "%.*s%.*s%s", (int)(hole - m->role), m->role, SLICE_FMT(group),
+                        hole + 2);
 }
 
 bool name_map_allows(const struct name_map *m, const struct name_mapping *wanted)
 {
-    for (size_t i = 0; i < m->count; i++)
-        if (strcmp(m->mappings[i].map, wanted->map) == 0 && allows(&m->mappings[i], wanted))
+    SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
+
+    for (size_t i = 0; i < m->count; i++) {
+        const struct name_mapping *x = &m->mappings[i];
+        const char                *role =
+            strcmp(x->map, wanted->map) == 0 ? name_mapping_apply(a, x, wanted->name) : NULL;
+
+        if (role != NULL && strcmp(role, wanted->role) == 0)
             return true;
+    }
     return false;
 }
