@@ -2940,7 +2940,8 @@ paths:
     post:
       summary: "Open a console session."
       description: "Send a password, or the secret of a link as a bearer token. The response contains a bearer token for this node. The session ends
-        after 12 hours, when the role's password changes, or when the node stops. Runs with the SQL privileges of the caller's role."
+        after 12 hours, when the role's password changes, or when the node stops. It ends after an hour if LDAP checked the password, and no later
+        than an OAuth token that was sent as the password. Runs with the SQL privileges of the caller's role."
       parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
       responses:
         "201":
@@ -3109,7 +3110,7 @@ components:
   securitySchemes:
     certificate: {type: mutualTLS, description: "From linera-admin cert create-client. Administrator certificates work without a quorum."}
     password: {type: http, scheme: basic, description: "A role and its password."}
-    token: {type: http, scheme: bearer, description: "A token from linera-admin token create, or a console session token."}
+    token: {type: http, scheme: bearer, description: "A token from linera-admin token create, a console session token, or a JWT that an oauth rule accepts."}
   parameters:
     IdempotencyKey:
       name: Idempotency-Key
@@ -3887,7 +3888,7 @@ components:
         version: {type: integer}
         role: {type: [string, "null"], description: "Null for an operator without an account."}
         rights: {type: string, enum: [role, monitor, admin]}
-        proof: {type: string, enum: [trust, certificate, password, token, session]}
+        proof: {type: string, enum: [trust, certificate, password, token, oauth, session]}
         remembered: {type: boolean, description: "True if accounts are unreadable and the node used its credential cache."}
         chaos: {type: boolean, description: "The caller may inject faults."}
     Throughput:

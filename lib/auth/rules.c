@@ -31,6 +31,11 @@ const char *rules_from_stored(const char *stored)
 
 /* ---- parsing: each step takes its fields off the front of the line ---- */
 
+static const char *without_secret(const char *word)
+{
+    return strstr(word, PROVIDER_SECRET_OPTION) != NULL ? PROVIDER_SECRET_HIDDEN : word;
+}
+
 static status take_list(struct word_line *l, const char *what, struct word_list *out)
 {
     if (l->count == 0)
@@ -127,17 +132,18 @@ static status take_method(struct word_line *l, struct auth_rule *r)
 #define X(name, word) " " word
     return status_hint(status_new(ST_FEATURE_NOT_SUPPORTED,
                                   "line %d: the authentication method \"%s\" is not supported",
-                                  l->number, text),
+                                  l->number, without_secret(text)),
                        "The methods are:" AUTH_METHODS(X) ".");
 #undef X
 }
 
-static status take_option(struct word_line *l, struct auth_rule *r)
+static status take_option(struct word_line *l, struct auth_rule *r, struct word_list *of_provider)
 {
-    const char *text;
+    const char *text, *shown;
 
     TRY_RETURN(take_word(l, "option", &text));
-    r->options.words[r->options.count++].text = text;
+    shown = without_secret(text);
+    r->options.words[r->options.count++].text = shown;
     if (strncmp(text, "map=", 4) == 0 && text[4] != '\0')
         r->map = text + 4;
     else if (strcmp(text, "clientcert=verify-ca") == 0)
@@ -148,11 +154,13 @@ static status take_option(struct word_line *l, struct auth_rule *r)
         r->uses_subject = true;
     else if (strcmp(text, "clientname=CN") == 0)
         r->uses_subject = false;
+    else if (auth_method_has_provider(r->method))
+        of_provider->words[of_provider->count++].text = text;
     else
         return words_error(l->number,
                            "invalid option \"%s\", expected map=NAME, "
                            "clientcert=verify-ca|verify-full or clientname=CN|DN",
-                           text);
+                           shown);
     return STATUS_OK;
 }
 
@@ -160,13 +168,18 @@ static status settle_certificate(struct auth_rule *r)
 {
     bool checks_name = r->method == AUTH_CERT || r->method == AUTH_CERT_OR_SCRAM ||
                        r->client_cert == CLIENT_CERT_VERIFY_FULL;
+    bool has_options = auth_method_has_provider(r->method) ? r->client_cert != CLIENT_CERT_OPTIONAL
+                                                           : r->options.count > 0;
 
-    if ((checks_name || r->options.count > 0) && r->transports != TRANSPORT_TLS)
+    if ((checks_name || has_options) && r->transports != TRANSPORT_TLS)
         return words_error(r->line,
                            "certificates and their options need the connection type hostssl");
-    if ((r->map != NULL || r->uses_subject) && !checks_name)
+    if (r->uses_subject && !checks_name)
         return words_error(r->line,
-                           "map and clientname need cert, cert-or-scram or clientcert=verify-full");
+                           "clientname needs cert, cert-or-scram or clientcert=verify-full");
+    if (r->map != NULL && !checks_name && r->method != AUTH_OAUTH)
+        return words_error(r->line,
+                           "map needs oauth, cert, cert-or-scram or clientcert=verify-full");
     if (r->method != AUTH_CERT)
         return STATUS_OK;
     if (r->client_cert == CLIENT_CERT_VERIFY_CA)
@@ -177,6 +190,8 @@ static status settle_certificate(struct auth_rule *r)
 
 static status parse_rule(struct arena *a, struct word_line *l, struct auth_rule *r)
 {
+    struct word_list of_provider = {0};
+
     r->line = l->number;
     TRY_RETURN(take_type(l, r));
     TRY_RETURN(take_list(l, "database", &r->databases));
@@ -185,8 +200,13 @@ static status parse_rule(struct arena *a, struct word_line *l, struct auth_rule 
         TRY_RETURN(take_address(a, l, r));
     TRY_RETURN(take_method(l, r));
     r->options.words = ARENA_ARRAY(a, struct word, l->count);
+    of_provider.words = ARENA_ARRAY(a, struct word, l->count);
     while (l->count > 0)
-        TRY_RETURN(take_option(l, r));
+        TRY_RETURN(take_option(l, r, &of_provider));
+    if (r->method == AUTH_LDAP)
+        TRY_RETURN(provider_parse_ldap(a, r->line, &of_provider, &r->provider));
+    if (r->method == AUTH_OAUTH)
+        TRY_RETURN(provider_parse_oauth(a, r->line, &of_provider, &r->provider));
     return settle_certificate(r);
 }
 
@@ -215,6 +235,17 @@ static status refuse_patterns(const struct auth_rule *r, const struct word_list 
     return STATUS_OK;
 }
 
+/* An operator who edits the listed text would otherwise store the mask as the password. */
+static status refuse_mask(const struct auth_rule *r)
+{
+    const char *password = r->provider.ldap.search.bind_password;
+
+    if (password == NULL || strcmp(password, PROVIDER_SECRET_MASK) != 0)
+        return STATUS_OK;
+    return status_hint(words_error(r->line, "ldapbindpasswd is the mask that listings show"),
+                       "Write the password itself.");
+}
+
 status rules_check_new(struct arena *a, const char *text)
 {
     struct auth_rules all;
@@ -223,8 +254,14 @@ status rules_check_new(struct arena *a, const char *text)
     for (const struct auth_rule *r = all.rules; r < all.rules + all.count; r++) {
         TRY_RETURN(refuse_patterns(r, &r->databases));
         TRY_RETURN(refuse_patterns(r, &r->users));
+        TRY_RETURN(refuse_mask(r));
     }
     return STATUS_OK;
+}
+
+const char *rules_hide_secrets(struct arena *a, const char *text)
+{
+    return words_mask(a, text, PROVIDER_SECRET_OPTION, PROVIDER_SECRET_HIDDEN);
 }
 
 /* ---- matching ---- */

@@ -6,6 +6,7 @@
 
 #include "auth/address.h"
 #include "auth/hba_words.h"
+#include "auth/provider.h"
 
 #define RULES_SETTING "auth.rules"
 #define RULES_WITH_LOOPBACK(method)                                                                \
@@ -32,7 +33,9 @@ enum transport { TRANSPORT_SOCKET = 1, TRANSPORT_PLAIN = 2, TRANSPORT_TLS = 4 };
     X(PASSWORD, "password")                                                                        \
     X(CERT, "cert")                                                                                \
     X(CERT_OR_SCRAM, "cert-or-scram")                                                              \
-    X(TRUST_OR_PASSWORD, "trust-or-password")
+    X(TRUST_OR_PASSWORD, "trust-or-password")                                                      \
+    X(LDAP, "ldap")                                                                                \
+    X(OAUTH, "oauth")
 
 enum auth_method {
 #define X(name, word) AUTH_##name,
@@ -41,6 +44,11 @@ enum auth_method {
 };
 
 const char *auth_method_name(enum auth_method method);
+
+static inline bool auth_method_has_provider(enum auth_method method)
+{
+    return method == AUTH_LDAP || method == AUTH_OAUTH;
+}
 
 enum client_cert { CLIENT_CERT_OPTIONAL, CLIENT_CERT_VERIFY_CA, CLIENT_CERT_VERIFY_FULL };
 
@@ -51,10 +59,11 @@ struct auth_rule {
     struct word_list  databases, users;
     struct ip_address address, mask; /* none: all */
     enum auth_method  method;
-    struct word_list  options; /* as written; may be empty */
+    struct word_list  options; /* as written, but without secrets; may be empty */
     enum client_cert  client_cert;
     bool              uses_subject; /* clientname=DN */
-    const char       *map;          /* NULL: the certificate must name the role itself */
+    const char       *map;          /* NULL: the certificate or token must name the role itself */
+    struct provider   provider;     /* zeroes unless the method has one */
 };
 
 struct auth_rules {
@@ -66,8 +75,12 @@ struct auth_rules {
 status rules_parse(struct arena *a, const char *text, struct auth_rules *out) MUST_CHECK;
 
 /* The same for rules that are about to be stored. It also refuses a name that starts with a slash:
- * PostgreSQL 16 treats that as a regular expression, so here a reject rule would never match. */
+ * PostgreSQL 16 treats that as a regular expression, so here a reject rule would never match.
+ * And it refuses the mask of rules_hide_secrets() as a password. */
 status rules_check_new(struct arena *a, const char *text) MUST_CHECK;
+
+/* The text of rules for listings, in `a`: a mask replaces each ldapbindpasswd. */
+const char *rules_hide_secrets(struct arena *a, const char *text);
 
 struct rule_query {
     const char        *peer; /* as conn_peer() names it */

@@ -11,6 +11,7 @@
 
 #include <openssl/pem.h>
 
+#include "auth/jwt.h"
 #include "auth/password.h"
 #include "base/text_file.h"
 
@@ -84,10 +85,11 @@ status credentials_check_expiry(const char *path)
                        CERTIFICATE_ADVICE);
 }
 
-status credentials_read_secret(const char *path, const char *origin, struct buf *out)
+static status read_first_line(const char *path, const char *origin, size_t size_max,
+                              struct buf *out)
 {
     FILE  *f = fopen(path, "re");
-    char   line[PASSWORD_SIZE_MAX + 4]; /* a byte-order mark, and one byte too many */
+    char   line[JWT_SIZE_MAX + 4]; /* a byte-order mark, and one byte too many */
     size_t size = 0;
     slice  secret;
     status st;
@@ -101,15 +103,21 @@ status credentials_read_secret(const char *path, const char *origin, struct buf 
     fclose(f);
     secret = text_file_body(slice_make(line, size));
     st = status_wrap(text_file_check_narrow(secret), "%s", path);
-    if (st_ok(st) && (secret.size == 0 || secret.size > PASSWORD_SIZE_MAX))
-        st = status_new(ST_CONFIG_ERROR, "the first line of \"%s\" must be 1 to %d bytes long",
-                        path, PASSWORD_SIZE_MAX);
+    if (st_ok(st) && (secret.size == 0 || secret.size > size_max))
+        st = status_new(ST_CONFIG_ERROR, "the first line of \"%s\" must be 1 to %zu bytes long",
+                        path, size_max);
     if (st_ok(st))
         buf_append(out, secret.data, MIN(secret.size, sizeof line)); /* gcc sees no bound */
     explicit_bzero(line, sizeof line);
     return st;
 }
 
+status credentials_read_secret(const char *path, const char *origin, struct buf *out)
+{
+    return read_first_line(path, origin, PASSWORD_SIZE_MAX, out);
+}
+
+/* The secret may be an OAuth token, which is longer than a password. */
 status credentials_get_secret(const char *variable, struct buf *out)
 {
     SCOPED(buf) struct buf name = {0};
@@ -121,6 +129,7 @@ status credentials_get_secret(const char *variable, struct buf *out)
     }
     buf_printf(&name, "%s_FILE", variable);
     value = getenv(buf_cstr(&name));
-    return value != NULL && value[0] != '\0' ? credentials_read_secret(value, buf_cstr(&name), out)
-                                             : STATUS_OK;
+    return value != NULL && value[0] != '\0'
+               ? read_first_line(value, buf_cstr(&name), JWT_SIZE_MAX, out)
+               : STATUS_OK;
 }

@@ -302,6 +302,8 @@ static status check_text(const struct txn_system *txns, const struct cluster_set
     if (strcmp(s->name, RULES_SETTING) != 0)
         return STATUS_OK;
     TRY_RETURN(rules_parse(a, rules_to_stored(value), &rules));
+    if (rules_use_method(&rules, AUTH_LDAP) || rules_use_method(&rules, AUTH_OAUTH))
+        TRY_RETURN(gate_require(txns, GATE_SINGLE_SIGN_ON));
     return rules_use_method(&rules, AUTH_TRUST_OR_PASSWORD) ? gate_require(txns, GATE_LOCAL_LOGINS)
                                                             : STATUS_OK;
 }

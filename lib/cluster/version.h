@@ -24,6 +24,7 @@ enum { CLUSTER_VERSION_OLDEST = 5, CLUSTER_VERSION_NEWEST = 6 };
     X(CORRECTED_RESULTS, 6, "indexes that record their context and results")                       \
     X(WRITER_IDS, 6, "rows that store the id of their writer")                                     \
     X(LOCAL_LOGINS, 6, "the method trust-or-password")                                             \
+    X(SINGLE_SIGN_ON, 6, "the methods ldap and oauth")                                             \
     X(DEFERRED_DEFAULTS, 6, "a volatile DEFAULT in SQL/JSON or XMLTABLE")                          \
     X(PAIRED_TABLES, 6, "subscriptions that record their source's tables and columns")             \
     X(UNLOGGED_RELATIONS, 6, "SET UNLOGGED")                                                       \

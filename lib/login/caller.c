@@ -18,14 +18,17 @@ struct identification {
     const struct caller_request *request;
     struct login_attempt         attempt;
     enum caller_proof            proof;
+    uint64_t                     provider; /* see struct caller */
     uint64_t                     until_us; /* when its token or session expires */
 };
 
 const char *caller_proof_name(enum caller_proof proof)
 {
     static const char *const names[] = {
-        [PROOF_NONE] = "trust",  [PROOF_CERTIFICATE] = "certificate", [PROOF_PASSWORD] = "password",
-        [PROOF_TOKEN] = "token", [PROOF_SESSION] = "session",         [PROOF_LINK] = "link"};
+        [PROOF_NONE] = "trust",        [PROOF_CERTIFICATE] = "certificate",
+        [PROOF_PASSWORD] = "password", [PROOF_TOKEN] = "token",
+        [PROOF_OAUTH] = "oauth",       [PROOF_SESSION] = "session",
+        [PROOF_LINK] = "link"};
 
     return names[proof];
 }
@@ -76,6 +79,17 @@ static status by_address(struct identification *v)
 
 /* ---- as a role ---- */
 
+static uint64_t provider_of(const struct login_attempt *t)
+{
+    return auth_method_has_provider(t->asks) ? t->rule->provider.id : PROVIDER_CLUSTER;
+}
+
+/* Otherwise a password that one rule accepts would bypass the provider of another rule. */
+static bool accepts_provider(const struct login_attempt *t, uint64_t provider)
+{
+    return t->asks == AUTH_TRUST || provider == PROVIDER_ANY || provider == provider_of(t);
+}
+
 /* A node that applies no rules does not read the account either. */
 static status begin(struct identification *v)
 {
@@ -120,6 +134,7 @@ static status by_password(struct identification *v, slice encoded)
     t->user = arena_cstr(t->arena, user);
     v->proof = PROOF_PASSWORD;
     TRY_RETURN(begin(v));
+    v->provider = provider_of(t);
     return login_check_password(v->login, t, rest);
 }
 
@@ -158,6 +173,7 @@ static status by_token(struct identification *v)
     struct login_attempt *t = &v->attempt;
 
     v->proof = PROOF_TOKEN;
+    v->provider = PROVIDER_ANY;
     TRY_RETURN(login_transact(v->login, t, find_token, v));
     if (t->user != NULL)
         TRY_RETURN(begin(v));
@@ -165,6 +181,28 @@ static status by_token(struct identification *v)
     if (t->user != NULL && !t->account.has_expired)
         return STATUS_OK;
     return refuse_secret(v, "the token is unknown, revoked or expired");
+}
+
+/* The token's claims select the role, and that role's rule then verifies the token. */
+static status by_oauth_token(struct identification *v)
+{
+    static const char     refusal[] = "the token is invalid or expired, or no rule accepts it";
+    struct login_attempt *t = &v->attempt;
+    status                st;
+
+    v->proof = PROOF_OAUTH;
+    t->method = caller_proof_name(v->proof);
+    TRY_RETURN(sign_on_find_role(v->login, t, caller_bearer(v->request)));
+    if (t->user != NULL)
+        TRY_RETURN(begin(v));
+    if (t->asks != AUTH_OAUTH)
+        return refuse_secret(v, refusal);
+    v->provider = provider_of(t);
+    st = login_check_password(v->login, t, caller_bearer(v->request));
+    if (status_code(st) != ST_INVALID_PASSWORD)
+        return st;
+    st_clear(st); /* it names the role, which a forged token must not reveal */
+    return status_new(ST_INVALID_PASSWORD, "%s", refusal);
 }
 
 struct role_search {
@@ -204,6 +242,7 @@ static status by_console_token(struct identification *v)
     if (p == NULL || (p->is_link && !v->request->takes_link))
         return refuse_secret(v, ended);
     v->proof = p->is_link ? PROOF_LINK : PROOF_SESSION;
+    v->provider = p->provider;
     v->until_us = p->until_us;
     TRY_RETURN(login_transact(l, t, find_role, &(struct role_search){t, p->role}));
     if (t->user != NULL)
@@ -216,6 +255,8 @@ static status by_console_token(struct identification *v)
         console_token_remove(l, p);
         return refuse_secret(v, ended);
     }
+    if (!accepts_provider(t, p->provider))
+        return refuse_secret(v, ended);
     if (p->is_link)
         console_token_remove(l, p);
     return STATUS_OK;
@@ -253,9 +294,12 @@ static status by_header(struct identification *v)
                            "Use https://.");
     if (take_scheme(r->authorization, "Basic", &rest))
         return by_password(v, rest);
-    if (take_scheme(r->authorization, "Bearer", &rest))
-        return shows_console_token(r) ? by_console_token(v) : by_token(v);
-    return status_new(ST_INVALID_AUTHORIZATION, "the Authorization header must be Basic or Bearer");
+    if (!take_scheme(r->authorization, "Bearer", &rest))
+        return status_new(ST_INVALID_AUTHORIZATION,
+                          "the Authorization header must be Basic or Bearer");
+    if (shows_console_token(r))
+        return by_console_token(v);
+    return memchr(rest.data, '.', rest.size) != NULL ? by_oauth_token(v) : by_token(v);
 }
 
 static status lacks_credential(void)
@@ -330,6 +374,8 @@ static struct caller caller_of(const struct identification *v)
                                                                                 : RIGHTS_ROLE,
                            .role = t->user,
                            .proof = v->proof,
+                           .provider = v->provider,
+                           .proof_until_us = t->proof_until_us,
                            .account = t->account};
 }
 
@@ -386,5 +432,9 @@ status login_enter_database(struct login *l, struct login_attempt *t, const stru
     if (t->asks != AUTH_TRUST && caller->proof < PROOF_PASSWORD)
         return status_new(ST_INVALID_AUTHORIZATION,
                           "the rules ask for a password for database \"%s\"", t->database);
+    if (!accepts_provider(t, caller->provider))
+        return status_new(ST_INVALID_AUTHORIZATION,
+                          "the rules ask for another kind of login for database \"%s\"",
+                          t->database);
     return STATUS_OK;
 }

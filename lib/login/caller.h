@@ -15,6 +15,7 @@ enum caller_proof {
     PROOF_CERTIFICATE,
     PROOF_PASSWORD,
     PROOF_TOKEN,
+    PROOF_OAUTH, /* a bearer token of an identity provider */
     PROOF_SESSION,
     PROOF_LINK,
 };
@@ -22,10 +23,12 @@ enum caller_proof {
 const char *caller_proof_name(enum caller_proof proof);
 
 struct caller {
-    enum caller_rights   rights;
-    const char          *role; /* NULL: an operator without an account */
-    enum caller_proof    proof;
-    bool                 is_cached; /* from the credential cache: `account` is empty */
+    enum caller_rights rights;
+    const char        *role; /* NULL: an operator without an account */
+    enum caller_proof  proof;
+    uint64_t           provider; /* who has checked the proof (auth/provider.h) */
+    uint64_t proof_until_us; /* env_mono_us() at which the provider's verdict expires; 0: never */
+    bool     is_cached;      /* from the credential cache: `account` is empty */
     struct login_account account;
 };
 
@@ -46,13 +49,14 @@ slice caller_bearer(const struct caller_request *r);
 
 /* *out is in `a`, and has no rights after an error. INVALID_AUTHORIZATION, INVALID_PASSWORD: the
  * credentials are missing or refused. TOO_MANY_CONNECTIONS: too many attempts have failed. Other
- * errors: the accounts could not be read. */
+ * errors: the accounts could not be read, or the identity provider is unavailable. */
 status MAY_YIELD login_identify_caller(struct login *l, struct arena *a,
                                        const struct caller_request *r, struct caller *out)
     MUST_CHECK;
 
 /* Apply the rules for t->database to a caller that has presented a credential. Replaces
- * login_begin(), and has its errors. login_end() must follow. */
+ * login_begin(), and has its errors. The rule must name the provider that has checked the
+ * credential. login_end() must follow. */
 status MAY_YIELD login_enter_database(struct login *l, struct login_attempt *t,
                                       const struct caller *caller) MUST_CHECK;
 

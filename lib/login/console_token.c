@@ -62,28 +62,33 @@ static struct console_token *find_free_slot(struct login *l)
     return victim;
 }
 
-static struct new_console_token add(struct login *l, struct arena *a, const char *role,
-                                    const struct login_account *account, bool is_link)
+static struct new_console_token add(struct login *l, struct arena *a, const struct caller *owner,
+                                    bool is_link)
 {
-    uint64_t      valid_us = is_link ? CONSOLE_LINK_US : CONSOLE_SESSION_US;
-    struct digest bits;
-    const char   *secret;
+    const struct login_account *account = &owner->account;
+    uint64_t                    now_us = env_mono_us(l->env);
+    uint64_t                    valid_us = is_link ? CONSOLE_LINK_US : CONSOLE_SESSION_US;
+    struct digest               bits;
+    const char                 *secret;
 
     ASSERT(account->oid != 0);
+    if (owner->proof_until_us != 0)
+        valid_us = MIN(valid_us, MAX(owner->proof_until_us, now_us) - now_us);
     env_random(l->env, &bits, sizeof bits);
     secret = arena_printf(a, CONSOLE_PREFIX "%s", hex_text(a, digest_slice(&bits)));
     *find_free_slot(l) = (struct console_token){.hash = digest_of(slice_cstr(secret)),
                                                 .password = console_token_hash_password(account),
-                                                .until_us = env_deadline(l->env, valid_us),
+                                                .until_us = now_us + valid_us,
+                                                .provider = owner->provider,
                                                 .role = account->oid,
                                                 .is_link = is_link};
-    return (struct new_console_token){secret, role, env_wall_us(l->env) + valid_us};
+    return (struct new_console_token){secret, owner->role, env_wall_us(l->env) + valid_us};
 }
 
 struct new_console_token console_open_session(struct login *l, struct arena *a,
                                               const struct caller *caller)
 {
-    return add(l, a, caller->role, &caller->account, false);
+    return add(l, a, caller, false);
 }
 
 static status read_link_role(struct sql_context *c, struct arena *a, void *attempt)
@@ -112,7 +117,9 @@ status console_make_link(struct login *l, struct arena *a, const struct caller_r
         return status_new(ST_UNDEFINED_OBJECT, "role \"%s\" does not exist", t.user);
     if (!t.account.can_login)
         return status_new(ST_WRONG_STATE, "role \"%s\" is not permitted to log in", t.user);
-    *out = add(l, a, t.user, &t.account, true);
+    *out =
+        add(l, a, &(struct caller){.role = t.user, .provider = PROVIDER_ANY, .account = t.account},
+            true);
     return STATUS_OK;
 }
 

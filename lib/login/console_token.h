@@ -18,8 +18,9 @@ struct new_console_token {
     uint64_t    expires_us; /* since 1970 */
 };
 
-/* Open a session for a caller that has a role. If the table is full, the role with the most tokens
- * loses the one that expires first. */
+/* Open a session for a caller that has a role. It expires no later than the verdict of the caller's
+ * identity provider. If the table is full, the role with the most tokens loses the one that expires
+ * first. */
 struct new_console_token console_open_session(struct login *l, struct arena *a,
                                               const struct caller *caller);
 

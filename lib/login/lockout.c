@@ -16,6 +16,8 @@ static bool has_proof(const struct login_attempt *t)
 
     if (t->asks == AUTH_TRUST)
         return true;
+    if (auth_method_has_provider(t->asks)) /* its options may be wrong, and it may be down */
+        return false;
     if (!t->client.has_tls && !peer_is_loopback(t->client.peer))
         return false;
     return x->password != NULL && !x->has_expired &&
@@ -62,8 +64,9 @@ status login_check_lockout(struct login *l, const struct login_client *client, c
     TRY_RETURN(background_run(l->sql, &(struct background_options){0}, find_superuser, &s));
     if (s.found)
         return STATUS_OK;
-    return status_hint(
-        status_new(ST_WRONG_STATE, "no superuser could log in from %s %s TLS to take this back",
-                   client->peer, client->has_tls ? "with" : "without"),
-        "Give a superuser a password first, or use an administrator's certificate, or --force.");
+    return status_hint(status_new(ST_WRONG_STATE,
+                                  "no superuser could log in from %s %s TLS to take this back",
+                                  client->peer, client->has_tls ? "with" : "without"),
+                       "Give a superuser a password first, or use an administrator's certificate, "
+                       "or --force. Logins by ldap and oauth do not count.");
 }

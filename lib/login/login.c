@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "audit/audit.h"
-#include "auth/name_map.h"
+#include "auth/issuer_keys.h"
 #include "base/assert.h"
 #include "cluster/claim.h"
 #include "cluster/setting_read.h"
@@ -26,6 +26,7 @@ struct login *login_new(struct env *env, const struct login_options *options)
     l->env = env;
     l->options = *options;
     l->throttle = throttle_new(env);
+    l->issuer_keys = issuer_keys_new(env);
     l->refusal_limit.interval_us = REFUSAL_LOG_INTERVAL_US;
     env_cond_init(&l->outage_began);
     env_mutex_init(&l->hash_thread);
@@ -47,6 +48,7 @@ void login_free(struct login *l)
     for (size_t i = 0; i < HASH_QUEUES; i++)
         env_mutex_deinit(&l->hash_queues[i]);
     env_mutex_deinit(&l->hash_thread);
+    issuer_keys_free(l->issuer_keys);
     throttle_free(l->throttle);
     heap_free(l);
 }
@@ -122,27 +124,26 @@ static status read_setting(struct sql_context *c, struct arena *a, const struct 
     return STATUS_OK;
 }
 
-static status compare_certificate(struct sql_context *c, struct arena *a, struct finding *f)
+static status read_name_map(struct sql_context *c, struct arena *a, const struct finding *f)
+{
+    const char *text;
+
+    TRY_RETURN(read_setting(c, a, f, NAME_MAP_SETTING, &text));
+    return name_map_parse(f->attempt->arena, text, &f->attempt->name_map);
+}
+
+static bool certificate_fits(const struct finding *f)
 {
     const struct login_attempt *t = f->attempt;
     struct name_mapping         wanted = {.map = f->rule->map,
                                           .name =
                                       f->rule->uses_subject ? t->client.subject : t->client.name,
                                           .role = t->user};
-    struct name_map             map;
-    const char                 *text;
 
-    f->certificate_fits = false;
     if (wanted.name[0] == '\0') /* missing or ambiguous */
-        return STATUS_OK;
-    if (wanted.map == NULL) {
-        f->certificate_fits = strcmp(wanted.name, wanted.role) == 0;
-        return STATUS_OK;
-    }
-    TRY_RETURN(read_setting(c, a, f, NAME_MAP_SETTING, &text));
-    TRY_RETURN(name_map_parse(a, text, &map));
-    f->certificate_fits = name_map_allows(&map, &wanted);
-    return STATUS_OK;
+        return false;
+    return wanted.map != NULL ? name_map_allows(&t->name_map, &wanted)
+                              : strcmp(wanted.name, wanted.role) == 0;
 }
 
 static status find_rule(struct sql_context *c, struct arena *a, void *arg)
@@ -166,7 +167,10 @@ static status find_rule(struct sql_context *c, struct arena *a, void *arg)
     if (f->rule->method == AUTH_TRUST_OR_PASSWORD && t->account.password == NULL &&
         (t->account.can_become_superuser || t->account.can_take_roles || t->account.oid == 0))
         TRY_RETURN(account_find_distrust(f->login, c, a, &f->distrust));
-    return t->client.name != NULL ? compare_certificate(c, a, f) : STATUS_OK;
+    if (f->rule->map != NULL && (t->client.name != NULL || f->rule->method == AUTH_OAUTH))
+        TRY_RETURN(read_name_map(c, a, f));
+    f->certificate_fits = t->client.name != NULL && certificate_fits(f);
+    return STATUS_OK;
 }
 
 /* Uses PostgreSQL's wording, which drivers and their users recognise. */
@@ -225,6 +229,11 @@ static status obey_rule(const struct finding *f)
                           "certificate authentication failed for user \"%s\"", t->user);
     }
     method = rule->method;
+    if (auth_method_has_provider(method) && !t->client.has_tls && !peer_is_loopback(t->client.peer))
+        return status_hint(status_new(ST_INVALID_AUTHORIZATION,
+                                      "the method %s needs an encrypted connection",
+                                      auth_method_name(method)),
+                           "Connect with TLS.");
     if (method == AUTH_TRUST_OR_PASSWORD)
         TRY_RETURN(choose_trust_or_password(f, &method));
     if (method == AUTH_CERT_OR_SCRAM)
@@ -232,6 +241,7 @@ static status obey_rule(const struct finding *f)
     if (method == AUTH_MD5 &&
         (t->account.password == NULL || !password_is_md5(t->account.password)))
         method = AUTH_SCRAM;
+    t->rule = rule;
     t->method = auth_method_name(method);
     t->asks = method == AUTH_CERT ? AUTH_TRUST : method;
     return STATUS_OK;
@@ -404,6 +414,10 @@ status login_check_password(struct login *l, struct login_attempt *t, slice pass
 
         return login_check_password_on_store_thread(l, t, password);
     }
+    if (auth_method_has_provider(t->asks)) {
+        TRY_RETURN(throttle_acquire(l->throttle, pair_of(l, t), t->deadline_us, &slot));
+        return release_slot(l, &slot, sign_on_check(l, t, password));
+    }
     t->method = auth_method_name(AUTH_PASSWORD);
     if (t->asks != AUTH_SCRAM)
         TRY_RETURN(account_load_verifier(l, t));
@@ -434,7 +448,7 @@ static const char *reason_for_logs(const struct login_attempt *t, status outcome
 static void record(const struct login *l, const struct login_attempt *t, status outcome)
 {
     enum status_code   code = status_code(outcome);
-    char               action[64];
+    char               action[64 + JWT_NAME_SIZE_MAX];
     struct audit_event e = {.class = AUDIT_CLASS_LOGIN,
                             .user = t->user,
                             .peer = t->client.peer,
@@ -454,9 +468,10 @@ static void record(const struct login *l, const struct login_attempt *t, status 
         e.outcome = AUDIT_REFUSED;
     if (!audit_is_wanted(audit_classes(l->audit) | t->audit_classes, &e))
         return;
-    snprintf(action, sizeof action, "%s login%s%s%s", t->database != NULL ? "SQL" : "HTTP",
+    snprintf(action, sizeof action, "%s login%s%s%s%s%s", t->database != NULL ? "SQL" : "HTTP",
              t->method != NULL ? " by " : "", t->method != NULL ? t->method : "",
-             t->client.has_tls ? " over TLS" : "");
+             t->client.has_tls ? " over TLS" : "", t->identity != NULL ? " as " : "",
+             t->identity != NULL ? t->identity : "");
     audit_record(l->audit, &e);
 }
 
@@ -483,7 +498,7 @@ status login_end(struct login *l, const struct login_attempt *t, status outcome)
 
         return login_end_on_store_thread(l, &copy, outcome);
     }
-    if (status_code(outcome) == ST_NO_DATA)
+    if (status_code(outcome) == ST_NO_DATA || t->is_discovery)
         return outcome;
     record(l, t, outcome);
     if (st_ok(outcome)) {

@@ -7,6 +7,7 @@
 #ifndef LINERA_LOGIN_LOGIN_H
 #define LINERA_LOGIN_LOGIN_H
 
+#include "auth/name_map.h"
 #include "auth/password.h"
 #include "auth/rules.h"
 
@@ -72,10 +73,18 @@ struct login_attempt {
     uint64_t            deadline_us;
     bool                has_token; /* which replaces the role's password */
 
-    enum auth_method     asks; /* AUTH_SCRAM, AUTH_MD5, AUTH_PASSWORD; AUTH_TRUST: nothing more */
+    /* AUTH_SCRAM, AUTH_MD5, AUTH_PASSWORD, AUTH_LDAP, AUTH_OAUTH; AUTH_TRUST: nothing more */
+    enum auth_method     asks;
     struct login_account account;
     const char *method; /* for logs: "trust", "cert", "scram-sha-256", "token" ...; may be NULL */
     const char *reason; /* of a refusal, for logs and never for the client; may be NULL */
+
+    /* For AUTH_LDAP and AUTH_OAUTH: */
+    const struct auth_rule *rule;
+    struct name_map         name_map;
+    const char             *identity; /* the user that a verified token names; may be NULL */
+    uint64_t proof_until_us;          /* env_mono_us() at which the provider's verdict expires */
+    bool     is_discovery;            /* the client only asked where to get a token */
 
     /* For the audit log: the session that the attempt opened and its classes, or else 0 and the
      * role's classes. */
@@ -93,12 +102,13 @@ status MAY_YIELD login_begin(struct login *l, struct login_attempt *t) MUST_CHEC
  * role. TOO_MANY_CONNECTIONS: the delay would pass the deadline. */
 status MAY_YIELD login_check_proof(struct login *l, struct login_attempt *t, bool proof_fits)
     MUST_CHECK;
-/* The same for a cleartext password. */
+/* The same for a cleartext password, or for the token of AUTH_OAUTH. CANNOT_CONNECT_NOW: the
+ * identity provider is unavailable. */
 status MAY_YIELD login_check_password(struct login *l, struct login_attempt *t, slice password)
     MUST_CHECK;
 
 /* The single place where each attempt is recorded as allowed or refused. Returns `outcome`. NO_DATA
- * is neither: psql disconnects to prompt its user for the password. */
+ * is neither: psql disconnects to prompt its user for the password. Nor is a discovery. */
 status login_end(struct login *l, const struct login_attempt *t, status outcome) MUST_CHECK;
 
 /* The throttle, for other secrets that an attacker may guess. It is valid as long as `l`. */

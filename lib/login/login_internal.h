@@ -25,6 +25,7 @@ struct login_metrics {
 struct console_token {
     struct digest hash, password;
     uint64_t      until_us; /* env_mono_us() */
+    uint64_t      provider; /* see struct caller */
     uint32_t      role;
     bool          is_link;
 };
@@ -44,6 +45,7 @@ struct login {
     const struct background *sql;
     struct audit            *audit; /* may be NULL */
     struct throttle         *throttle;
+    struct issuer_keys      *issuer_keys;
     struct digest            secret; /* for mock verifiers; never changes once it is stored */
     bool                     has_secret;
     /* Unauthenticated clients share one hashing thread. Each source waits in its own queue first,
@@ -97,6 +99,15 @@ struct login_proposal {
  * no verifier. */
 status MAY_YIELD login_try_rules(struct login *l, struct sql_context *c, struct login_attempt *t,
                                  const struct login_proposal *p) MUST_CHECK;
+
+/* ---- sign_on.c ---- */
+
+/* Have the provider of t->rule check a password or token. Has the errors of
+ * login_check_password(), but does not throttle. */
+status MAY_YIELD sign_on_check(struct login *l, struct login_attempt *t, slice secret) MUST_CHECK;
+/* Set t->user to the first role that an oauth rule of the control plane would allow for this token,
+ * or else t->reason. This does not verify the token. */
+status MAY_YIELD sign_on_find_role(struct login *l, struct login_attempt *t, slice text) MUST_CHECK;
 
 /* ---- store.c ---- */
 

@@ -1,5 +1,6 @@
 /* The authentication messages (PostgreSQL 15, sections 55.2.1 and 55.3). lib/login makes the
  * decisions. */
+#include "auth/oauthbearer.h"
 #include "auth/scram.h"
 #include "base/assert.h"
 #include "env/tls/tls.h"
@@ -62,24 +63,33 @@ static status exchange_md5(struct connection *c, struct login_attempt *t)
     return login_check_proof(c->login, t, secret_eq(slice_cstr(answer), slice_cstr(expected)));
 }
 
+/* Offer mechanisms, and get the client's choice and its first message. */
+static status begin_sasl(struct connection *c, const struct login_attempt *t, slice offer,
+                         const char **mechanism, slice *message)
+{
+    int32_t size;
+    slice   body;
+
+    TRY_RETURN(ask(c, t, REQUEST_SASL, offer, &body));
+    TRY_RETURN(wire_take_cstr(&body, mechanism));
+    TRY_RETURN(wire_take_i32(&body, &size));
+    TRY_RETURN(wire_take_bytes(&body, size == -1 ? 0 : (uint32_t)size, message));
+    TRY_RETURN(wire_take_end(body));
+    if (size != -1)
+        return STATUS_OK;
+    *mechanism = arena_strdup(t->arena, *mechanism); /* the client waits for an empty challenge */
+    return ask(c, t, REQUEST_SASL_CONTINUE, SLICE_EMPTY, message);
+}
+
 static status begin_scram(struct connection *c, const struct login_attempt *t, struct scram *s,
                           const char **challenge)
 {
     slice       offer = s->binding.size > 0 ? SLICE_LIT(SCRAM_PLUS "\0" SCRAM_PLAIN "\0\0")
                                             : SLICE_LIT(SCRAM_PLAIN "\0\0");
     const char *mechanism;
-    int32_t     size;
-    slice       body, message;
+    slice       message;
 
-    TRY_RETURN(ask(c, t, REQUEST_SASL, offer, &body));
-    TRY_RETURN(wire_take_cstr(&body, &mechanism));
-    TRY_RETURN(wire_take_i32(&body, &size));
-    TRY_RETURN(wire_take_bytes(&body, size == -1 ? 0 : (uint32_t)size, &message));
-    TRY_RETURN(wire_take_end(body));
-    if (size == -1) { /* the client waits for an empty challenge */
-        mechanism = arena_strdup(t->arena, mechanism);
-        TRY_RETURN(ask(c, t, REQUEST_SASL_CONTINUE, SLICE_EMPTY, &message));
-    }
+    TRY_RETURN(begin_sasl(c, t, offer, &mechanism, &message));
     return scram_begin(s, mechanism, message, challenge);
 }
 
@@ -104,6 +114,29 @@ static status exchange_scram(struct connection *c, struct login_attempt *t)
     return STATUS_OK;
 }
 
+static status exchange_oauthbearer(struct connection *c, struct login_attempt *t)
+{
+    const char *mechanism;
+    slice       message, token;
+    status      st;
+
+    TRY_RETURN(begin_sasl(c, t, SLICE_LIT(OAUTHBEARER "\0\0"), &mechanism, &message));
+    if (strcmp(mechanism, OAUTHBEARER) != 0)
+        return status_new(ST_PROTOCOL_VIOLATION,
+                          "client selected an invalid SASL authentication mechanism");
+    TRY_RETURN(oauthbearer_parse(message, &token));
+    t->is_discovery = token.size == 0;
+    st = t->is_discovery ? status_new(ST_INVALID_PASSWORD,
+                                      "OAuth bearer authentication failed for user \"%s\"", t->user)
+                         : login_check_password(c->login, t, token);
+    /* The refusal stands, whatever the client responds. */
+    if (status_code(st) == ST_INVALID_PASSWORD)
+        st_clear(ask(c, t, REQUEST_SASL_CONTINUE,
+                     slice_cstr(oauthbearer_challenge(t->arena, &t->rule->provider.oauth)),
+                     &message));
+    return st;
+}
+
 static status obtain_proof(struct connection *c, struct login_attempt *t)
 {
     switch (t->asks) {
@@ -114,7 +147,11 @@ static status obtain_proof(struct connection *c, struct login_attempt *t)
     case AUTH_MD5:
         return exchange_md5(c, t);
     case AUTH_PASSWORD:
+    case AUTH_LDAP:
         return exchange_password(c, t);
+    case AUTH_OAUTH:
+        return t->rule->provider.oauth.is_password ? exchange_password(c, t)
+                                                   : exchange_oauthbearer(c, t);
     default:
         UNREACHABLE();
     }

@@ -1,6 +1,11 @@
-/* Rules, name maps, stored passwords and SCRAM messages come from operators, dumps and
- * unauthenticated clients. */
+/* Rules, name maps, stored passwords, SASL messages, tokens and key sets come from operators,
+ * dumps, unauthenticated clients and identity providers. */
+#include <jansson.h>
+
+#include "auth/directory.h"
+#include "auth/jwt.h"
 #include "auth/name_map.h"
+#include "auth/oauthbearer.h"
 #include "auth/rules.h"
 #include "auth/scram.h"
 #include "base/assert.h"
@@ -56,6 +61,48 @@ static status as_exchange(struct arena *a, slice input, const char *mechanism)
     return STATUS_OK;
 }
 
+/* A token and a key set, with a line end between them. */
+static status as_token(struct arena *a, slice input)
+{
+    const struct oauth_options o = {.issuer = "i", .audience = "a", .scope = "s", .claim = "email"};
+    struct jwt_identity        identity;
+    struct jwt                *token;
+    json_t                    *key_set;
+    slice                      text;
+
+    words_take_until(&input, '\n', &text);
+    TRY_RETURN(jwt_parse(a, text, &token));
+    key_set = json_loadb(input.data, input.size, 0, NULL);
+    st_clear(jwt_check_signature(token, key_set));
+    json_decref(key_set);
+    TRY_RETURN(jwt_check_claims(token, &o, 1, &identity));
+    ASSERT(identity.name[0] != '\0');
+    return STATUS_OK;
+}
+
+static void as_ldap_user(struct arena *a, const char *text)
+{
+    const struct ldap_options o = {
+        .prefix = "", .suffix = "", .search.filter = LDAP_USER_PLACEHOLDER};
+
+    ASSERT(strpbrk(directory_dn(a, &o, text), ",+=") == NULL);
+    ASSERT(strpbrk(directory_filter(a, &o, text), "()*") == NULL);
+}
+
+/* No bind password survives in a listing. */
+static status as_listed_rules(struct arena *a, const char *text)
+{
+    struct auth_rules rules;
+
+    TRY_RETURN(rules_parse(a, rules_hide_secrets(a, text), &rules));
+    for (size_t i = 0; i < rules.count; i++) {
+        const char *password = rules.rules[i].provider.ldap.search.bind_password;
+
+        ASSERT(password == NULL || strcmp(password, PROVIDER_SECRET_MASK) == 0);
+    }
+    return STATUS_OK;
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
@@ -67,6 +114,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     st_clear(as_name_map(a, text));
     st_clear(as_exchange(a, input, SCRAM_PLAIN));
     st_clear(as_exchange(a, input, SCRAM_PLUS));
+    st_clear(as_listed_rules(a, text));
+    st_clear(as_token(a, input));
+    st_clear(oauthbearer_parse(input, &(slice){0}));
+    (void)provider_url_safety(a, text);
+    as_ldap_user(a, text);
     if (verifier_parse(a, text, &v))
         ASSERT(strstr(text, base64_text(a, v.salt)) != NULL);
     return 0;

@@ -78,7 +78,7 @@ scram() { "$BATS_TEST_DIRNAME/scram-client" "$(address a sql)" trusting/ca.crt "
     fails 'authentication failed' enter alice wrong
     root_sql 'revoke staff from bob'
     fails 'no pg_hba.conf entry' enter bob ''
-    fails 'line 3: the authentication method "ldap" is not supported' rules 'host all all all trust' 'host all all all ldap'
+    fails 'line 3: the authentication method "radius" is not supported' rules 'host all all all trust' 'host all all all radius'
     [ "$(root_sql 'select count(*) from pg_hba_file_rules')" = 6 ]
 }
 

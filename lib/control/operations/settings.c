@@ -10,13 +10,15 @@
 /* Monitors do not see who may log in and how, as in PostgreSQL. */
 static cJSON *describe(const struct call *c, const struct cluster_setting_info *s)
 {
-    cJSON *o = cJSON_CreateObject();
-    bool   is_hidden = !c->is_admin && cluster_setting_is_about_logins(s->name);
+    cJSON      *o = cJSON_CreateObject();
+    const char *value = cluster_setting_text(c->plane->cluster, s->name);
 
+    if (!c->is_admin && cluster_setting_is_about_logins(s->name))
+        value = "<insufficient privilege>";
+    else if (strcmp(s->name, RULES_SETTING) == 0)
+        value = rules_hide_secrets(c->arena, value);
     http_add_text(o, "name", s->name);
-    http_add_text(o, "value",
-                  is_hidden ? "<insufficient privilege>"
-                            : cluster_setting_text(c->plane->cluster, s->name));
+    http_add_text(o, "value", value);
     http_add_text(o, "default", s->default_value);
     http_add_text(o, "text", s->text);
     return o;
