@@ -13,7 +13,7 @@ FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE nspname = 'cro
 BEGIN; SET LOCAL row_security = on;
 SELECT coalesce(jsonb_agg(to_jsonb(j) || jsonb_build_object('database', nullif(database, {1}), 'schedule', concat(CASE WHEN schedule !~* 'second|reboot' THEN
     (SELECT 'CRON_TZ=' || setting || ' ' FROM pg_settings WHERE name = 'cron.timezone' AND setting NOT IN ('GMT', 'UTC')) END, schedule),
-    'is_superuser', (SELECT rolsuper FROM pg_roles WHERE rolname = username))), '[]'), row_security_active('cron.job')
+    'last_id', (SELECT last_value FROM cron.jobid_seq), 'is_superuser', (SELECT rolsuper FROM pg_roles WHERE rolname = username))), '[]'), row_security_active('cron.job')
 FROM cron.job j WHERE database = {1} OR {is_linera}
 
 --@ job_findings: given jobs, and whether they may be only some
@@ -30,7 +30,7 @@ SELECT jobid, schedule, command, nodename, coalesce(database, current_database()
     SELECT FROM pg_roles WHERE rolname = username AND rolsuper AND (j.is_superuser IS NOT TRUE OR EXISTS ({chosen_tenant}))), jobname
 FROM jsonb_to_recordset({1}) j (jobid bigint, schedule text, command text, nodename text, database text, username text, active boolean, jobname text,
     is_superuser boolean);
-SELECT setval('cron.jobid_seq', max(jobid)) FROM cron.job HAVING max(jobid) > 0
+SELECT setval('cron.jobid_seq', max(greatest(jobid, last_id))) FROM jsonb_to_recordset({1}) j (jobid bigint, last_id bigint) HAVING count(*) > 0
 
 --@ has_jobs:
 SELECT to_regclass('cron.job') IS NOT NULL

@@ -228,6 +228,15 @@ grant set on parameter <<session_replication_role|log_min_duration_statement>> t
 create unlogged table @.t (k serial primary key, v text);
 insert into @.t (v) values ('?');
 
+-- schedules
+create table @.t (k int primary key, v text, at timestamptz) with (expire_column = at, expire_after = '<<1 day|0>>');
+create index on @.t (at);
+insert into @.t values (1, '?', '2900-01-01');
+create materialized view @.v with (refresh_interval = '1 day') as select v, count(*) from @.t group by v;
+create extension pg_cron;
+grant usage on schema cron to ann;
+select cron.schedule('never', 'CRON_TZ=Europe/Berlin 0 0 30 2 *', 'select ''?''');
+
 -- temporary tables
 create temporary table brief (k int) on commit delete rows;
 

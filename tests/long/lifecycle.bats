@@ -22,3 +22,7 @@ setup() {
 @test "tables in families and in row caches survive the other operations" {
     "$ROOT/tests/diff/lifecycle" --families 2 --operations 100 --seed 5001 3>&-
 }
+
+@test "jobs, expiry, undo by predicate and refreshes work while nodes stop" {
+    "$ROOT/tests/diff/lifecycle" --upkeep 4 --operations 40 --seed 6001 3>&-
+}

@@ -287,3 +287,51 @@ leaves_out() {
     refuses 'left out: column public.older_cards.e' migrate sync
     answers "$SOURCE" 'table older_cards' '1|a'
 }
+
+# cron_postgres DATABASE: a PostgreSQL whose pg_cron is in that database.
+cron_postgres() {
+    [ -e "$PG_BIN/../lib/pg_cron.so" ] || skip 'pg_cron is missing'
+    replicating_postgres "-c shared_preload_libraries=pg_cron -c cron.database_name=$1"
+    shop "$POSTGRES"
+    at "$POSTGRES dbname=$1" 'create extension pg_cron' 'grant usage on schema cron to app' \
+        "select cron.schedule_in_database('tick', '* * * * *', 'select 1', 'old', 'app'), cron.schedule_in_database('other', '@daily', '', 'postgres')"
+}
+
+jobs_move() {
+    migrate check | grep '1 jobs move'
+    migrate start
+    answers "$TARGET" 'select jobname, database, username from cron.job' 'tick|shop|app'
+    answers "$TARGET" 'select state from linera_catalog.schedules' stopped
+    at "$POSTGRES dbname=$1" "select cron.alter_job(1, schedule := '0 0 1 1 *')"
+    migrate cutover
+    answers "$TARGET" 'select schedule, state from cron.job, linera_catalog.schedules' '0 0 1 1 *|waiting'
+    migrate rollback
+    answers "$TARGET" 'select state from linera_catalog.schedules' stopped
+    migrate cutover
+    migrate finish --yes
+    answers "$TARGET" "select cron.schedule('@daily', '')" 3
+}
+
+@test "the jobs of pg_cron move, and run only while the target is the primary" {
+    cron_postgres old
+    jobs_move old
+}
+
+@test "the jobs of pg_cron move from another database of the server" {
+    cron_postgres postgres
+    jobs_move postgres
+}
+
+@test "a standby has its primary's jobs and expiry, and runs them after a cutover" {
+    linera_shop
+    at "$SOURCE" "create extension pg_cron; select cron.schedule('@yearly', 'select 1'); create table e (at date primary key) with (expire_column = at)"
+    migrate start
+    at "$SOURCE" "select cron.schedule('1 second', 'insert into log values (2)'); create table f (at date primary key) with (expire_column = at)"
+    until_true 60 answers "$TARGET" 'select count(*) > 2 from log' t
+    answers "$TARGET" 'select count(*), min(state), max(state) from linera_catalog.schedules' '4|stopped|stopped'
+    migrate cutover
+    answers "$SOURCE" 'select distinct state from linera_catalog.schedules' stopped
+    answers "$TARGET" "select count(*) from linera_catalog.schedules where state <> 'stopped'" 4
+    until_true 60 answers "$SOURCE" "select count(*) > 0 from cron.job_run_details where database = 'shop' and status = 'succeeded'" t
+    migrate verify
+}

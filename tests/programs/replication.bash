@@ -8,10 +8,10 @@ replicating_node() {
     export LINERA_URL=postgresql://postgres@127.0.0.1:$SQL_PORT/postgres
 }
 
-# replicating_postgres: POSTGRES is its connection string without a database.
+# replicating_postgres [OPTIONS]: POSTGRES is its connection string without a database.
 replicating_postgres() {
     read -r PG_PORT _ < <(free_ports)
-    start_postgres "-p $PG_PORT -c listen_addresses=127.0.0.1 -c wal_level=logical -c wal_retrieve_retry_interval=100ms"
+    start_postgres "-p $PG_PORT -c listen_addresses=127.0.0.1 -c wal_level=logical -c wal_retrieve_retry_interval=100ms ${1:-}"
     export POSTGRES="host=127.0.0.1 port=$PG_PORT user=postgres"
 }
 

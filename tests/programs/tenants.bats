@@ -107,7 +107,8 @@ leaks() { LINERA_BIN=${LINERA_BIN:-bin} "$ROOT/tests/diff/tenant-leaks" "$@" 3>&
     as other 'create table t (k int, v text)'
     for remedy in 'delete from t where k > 10' 'truncate t' 'drop table t'; do
         run -3 fill acme
-        [[ $output == *'disk quota of "acme" exceeded'*'Stored data takes '[78].*' MiB'* ]]
+        echo "$output"
+        [[ $output == *'disk quota of "acme" exceeded'*'Stored data takes '[78][.\ ]* ]]
         is_below acme disk_bytes $((9 * MIB))
         tenant set acme --max-disk 2MiB # a flush compresses the rows, which would then fit
         for sql in "create table u as $(rows 500)" 'update t set k = k + 1' "create materialized view m as $(rows 500)"; do

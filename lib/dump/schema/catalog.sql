@@ -611,7 +611,7 @@ lists AS (
     SELECT step, '' AS prefix, what, attname, owner, acl, type = 'p' OR objoid < 16384 AND step > 1 AND what <> 'SCHEMA public' AS is_builtin, CASE
             WHEN what = 'SCHEMA public' THEN acldefault('n', owner) || makeaclitem(0, owner, 'USAGE', false)
             -- The server does not tell what an extension begins with. No list has this item, so PUBLIC gets a REVOKE and all get their GRANT.
-            WHEN initprivs IS NULL AND objsubid = 0 AND (classoid, objoid) IN (SELECT classid, objid FROM members)
+            WHEN initprivs IS NULL AND objsubid = 0 AND type <> 'n' AND (classoid, objoid) IN (SELECT classid, objid FROM members)
                 THEN ARRAY[makeaclitem(0, owner, 'CREATE', false)]
             ELSE coalesce(initprivs, acldefault(type::"char", owner)) END AS initial
         FROM objects LEFT JOIN pg_init_privs USING (classoid, objoid, objsubid) WHERE acl IS NOT NULL AND (classoid, objoid) NOT IN (TABLE omitted)

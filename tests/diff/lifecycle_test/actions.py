@@ -172,6 +172,23 @@ class Actions(Replication):
         elif table in self.oracle.tables() and (error := self._error_of(sql)):
             raise Finding("tuning fails", error)
 
+    def run_job(self, sql):
+        """A job of pg_cron runs the statement once."""
+        self.cluster.rows(f"create extension if not exists pg_cron; select cron.schedule('once', '1 second', $${sql}; delete from cron.job$$)")
+        wait_until("the job has run", lambda: not self.cluster.rows("table cron.job"))
+        self.cluster.rows("drop extension if exists pg_cron")
+        self.oracle.change(sql)
+
+    def expire(self, table, condition):
+        self.cluster.rows(f"update {table} set at = '2001-01-01' where {condition}; alter table {table} set (expire_column = at)")
+        wait_until("the rows have expired", lambda: not self.cluster.rows(f"select from {table} where {condition}"))
+        self.oracle.change(f"delete from {table} where {condition}")
+
+    def undo_rows(self, table, condition):
+        (before,), = self.cluster.rows("select linera_hlc()")
+        self.cluster.rows(f"delete from {table} where {condition} and id % 3 = 0; update {table} set k = -1 where {condition}")
+        self.cluster.rows(f"restore table {table} to system time '{before}' where {condition}")
+
     def change_dialect(self, dialect):
         """The workload means the same in both dialects. Sessions keep theirs until they reconnect."""
         self.cluster.start_node()                        # every node must agree

@@ -18,13 +18,13 @@ def operation(weight, interrupt=0):
     return register
 
 
-def workload(g, length, recoveries, loads, families):
+def workload(g, options):
     """The steps of a round. Each round scales the weights differently, so that rare operations are frequent in some rounds."""
     weights = [weight * g.pick(0.3, 1, 1, 3) for weight in WEIGHTS.values()]
     aging = [report, report, idle, report] * g.randrange(3)     # most rounds start with settled data
-    operations = g.choices(list(WEIGHTS), weights, k=length)
-    for requested in [recover] * recoveries + [bulk_load] * loads + [family, cached_table] * families:
-        operations.insert(g.randrange(length), requested)
+    operations = g.choices(list(WEIGHTS), weights, k=options.operations)
+    for requested in [recover] * options.recoveries + [bulk_load] * options.loads + [family, cached_table] * options.families + [upkeep] * options.upkeep:
+        operations.insert(g.randrange(options.operations), requested)
     for chosen in [mark, *aging, *operations]:
         while len(g.table_names()) < TABLES:
             yield from create_table(g)
@@ -375,6 +375,22 @@ def cached_table(g):
         g.focus = t
         yield from g.pick(write, write, transaction, reload, add_column, change_ranges)(g)
         yield from [("query", f"select * from {t} where {g.id_range(g.table(t))} order by id")] * 4
+
+
+def upkeep(g):
+    """Runs only on request. A view follows a table that a job, an expiry and an undo change, while nodes stop and ranges move."""
+    t, view = g.name("x"), g.name("x")
+    yield "ddl", f"create table {t} (id int primary key, k int, at date); create index on {t} (at)"
+    yield "write", f"insert into {t} select i, i % {KINDS}, date '2900-01-01' from generate_series(1, {g.rows}) i"
+    yield "ddl", f"create materialized view {view} as select k, count(*), sum(id), min(at) from {t} group by k"
+    for _ in range(6):
+        where = f"id % 50 = {g.randrange(50)}"
+        yield from g.pick(stop_node, start_node, change_ranges, split_system)(g)
+        yield g.pick(("run_job", f"update {t} set k = k + 1 where {where}"), ("expire", t, where), ("undo_rows", t, where))
+        yield from [("interrupt", 1)] * g.chance(0.2)
+        yield "ddl", f"refresh materialized view {view}"
+        yield "query", f"table {view}"
+    yield "ddl", f"drop table {t} cascade"
 
 
 @operation(0.6)

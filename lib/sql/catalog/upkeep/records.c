@@ -106,6 +106,18 @@ started_schedule relation_schedule(const struct table_desc *t)
 
 /* ---- dropped relations ---- */
 
+static status stop_jobs(struct catalog_view *v, uint32_t table)
+{
+    started_schedule **all;
+    size_t             count;
+
+    TRY_RETURN(schedules_list(v->txn, v->arena, &all, &count));
+    for (size_t i = 0; i < count; i++)
+        if (all[i]->relation == table)
+            TRY_RETURN(schedule_stop(v->txn, v->arena, upkeep_id_of(all[i])));
+    return STATUS_OK;
+}
+
 status upkeep_follow_changes(struct catalog_view *v)
 {
     uint64_t key;
@@ -121,11 +133,14 @@ status upkeep_follow_changes(struct catalog_view *v)
         if (before == NULL)
             continue;
         bool has_schedule = relation_has_schedule(before->table);
+        bool may_have_jobs = strcmp(before->table->name, "job") == 0;
 
         if (relation_is_materialized(before->table))
             TRY_RETURN(upkeep_put(v->txn, v->arena, UPKEEP_REFRESH, id, NULL));
         if (has_schedule)
             TRY_RETURN(schedule_stop(v->txn, v->arena, id));
+        if (may_have_jobs)
+            TRY_RETURN(stop_jobs(v, id.relation));
     }
     return STATUS_OK;
 }
