@@ -72,7 +72,7 @@ static const struct extension extensions[] = {
      NULL, 0, NULL},
     {20, "lo", "1.1", true, "a type and a trigger that delete the large objects of rows", NULL,
      NULL, 6, NULL},
-    {EXTENSION_CRON, "pg_cron", "1.6", true, "runs SQL on a schedule", NULL, NULL, 6, &cron_tables},
+    {21, "pg_cron", "1.6", true, "runs SQL on a schedule", NULL, NULL, 6, &cron_tables},
 };
 
 const struct extension *extension_at(size_t number)

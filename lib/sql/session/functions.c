@@ -7,7 +7,7 @@
 #include "sql/types/number/counter.h"
 #include "sql/types/container/array.h"
 #include "sql/types/network.h"
-#include "txn/outcome.h"
+#include "txn/outcome/outcome.h"
 
 status session_of_call(const struct fn_call *call, struct sql_session **out)
 {

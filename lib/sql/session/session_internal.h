@@ -326,15 +326,15 @@ struct sql_session {
     slice                     message;  /* the running simple query, if it has one statement */
     struct session_timing    *timing;   /* timing.h; NULL: nothing was measured yet */
     struct advisory_locks     advisory;
-    struct notifier          *notifier;            /* NULL before its first use */
-    status                    end_reason;          /* of session_end(); owned */
-    struct copy_input        *copy_input;          /* of the running statement; or NULL */
-    bool                      is_final;            /* the running statement must not be retried */
-    bool                      is_alone;            /* it is a whole transaction, and can restart */
-    bool                      records_outcome;     /* of the running transaction: txn/outcome.h */
-    bool                      has_lost_savepoints; /* through a failed replay */
-    uint64_t request_count; /* statements and commits that the client has requested */
-    uint64_t ready_count;   /* responses that the client has waited for */
+    struct notifier          *notifier;   /* NULL before its first use */
+    status                    end_reason; /* of session_end(); owned */
+    struct copy_input        *copy_input; /* of the running statement; or NULL */
+    bool                      is_final;   /* the running statement must not be retried */
+    bool                      is_alone;   /* it is a whole transaction, and can restart */
+    bool     records_outcome;             /* of the running transaction: txn/outcome/outcome.h */
+    bool     has_lost_savepoints;         /* through a failed replay */
+    uint64_t request_count;               /* statements and commits that the client has requested */
+    uint64_t ready_count;                 /* responses that the client has waited for */
     uint64_t statements_version, unnamed_version; /* incremented when prepared statements change */
     bool is_untouched; /* no statement has begun since BEGIN, or since lib/forward has set this */
     struct routine_state routines;

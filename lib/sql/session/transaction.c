@@ -24,7 +24,7 @@
 #include "sql/types/text/keywords.h"
 #include "txn/historical.h"
 #include "txn/commit_token.h"
-#include "txn/outcome.h"
+#include "txn/outcome/outcome.h"
 
 static enum txn_isolation isolation_of(const char *name)
 {

@@ -1,4 +1,4 @@
-/* lib/txn/outcome.h: the recorded outcomes of transactions whose clients know their ids, for
+/* lib/txn/outcome/outcome.h: the recorded outcomes of transactions whose clients know their ids, for
  * pg_xact_status() (docs/design/06-transactions.md). Other transactions record nothing.
  *
  *     04 2a <xid u64be>     one byte: enum txn_outcome
@@ -7,8 +7,8 @@
  *                            -> OUTCOME_ABORTED      by a caller that finds the record unlocked
  *
  * The transaction locks its record while it runs, and cannot commit once it is aborted. */
-#ifndef LINERA_TXN_OUTCOME_H
-#define LINERA_TXN_OUTCOME_H
+#ifndef LINERA_TXN_OUTCOME_OUTCOME_H
+#define LINERA_TXN_OUTCOME_OUTCOME_H
 
 #include "txn/txn.h"
 

@@ -1,4 +1,4 @@
-#include "txn/outcome.h"
+#include "txn/outcome/outcome.h"
 
 #include "base/buf.h"
 #include "env/env.h"
