@@ -108,8 +108,10 @@ struct sql_context {
     /* foreign key checks deferred to commit, owned by the session. NULL: all checks run at the end
      * of their statement */
     struct deferred_checks    *deferred;
-    struct undo_list          *undo;         /* state to roll back with the writes; may be NULL */
-    const struct trigger_call *trigger;      /* the innermost running one, or NULL */
+    struct undo_list          *undo;    /* state to roll back with the writes; may be NULL */
+    const struct trigger_call *trigger; /* the innermost running one, or NULL */
+    /* Outside routines, each foreign key counts as NO ACTION and is checked with the statement. */
+    bool                       skips_fk_actions;
     const struct event_call   *event;        /* of the innermost running event trigger, or NULL */
     const char                *merge_action; /* while RETURNING of a MERGE is computed */
     uint32_t busy_table; /* set with a 40001: the retry must wait for this table's job */

@@ -31,7 +31,7 @@ restore table tags, b, a where owner = 1 to system time $T where a in (select id
 select * from a order by 1 => 1|1|1.0|sad|x|2.0 2|1|2|glad|y|4 3|2|3||z|6 5|2|||kep|
 select * from b order by 1 ;; select * from tags order by 1 => 1|1|2|one 2|1||two 3|3||three 1|t 1|t 3|u
 restore table tags to system time $T where a = 1 ;; update tags set a = 2 where a = 3 ;; restore table tags to system time $T where a = 2 =>
-select * from tags order by 1 ;; truncate tags ;; restore table tags to system time $T where a = 3 ;; table tags => 1|t 1|t 3|u 3|u
+select * from tags order by 1 ;; truncate tags ;; restore table tags to system time $T where a = 3 ;; table tags => 1|t 1|t 3|u 0A000
 alter table tags add id serial primary key ;; restore table tags to system time $T where true => 0A000
 END
 }
@@ -59,6 +59,29 @@ with psycopg.connect("", autocommit=True) as c:
 END
 }
 
+@test "RESTORE TABLE ... WHERE destroys no row through a foreign key, a policy, a partition or a changed type" {
+    start_node
+    q "create schema x; create extension citext schema x; create role ann; create type place as (street text, at timestamptz);
+        create table users (id int primary key, mail x.citext unique); create table prefs (mail x.citext primary key references users (mail) on delete cascade
+        deferrable initially deferred); insert into users values (1, 'a'); insert into prefs values ('a');
+        create table own (k int primary key, who name); insert into own values (1, 'bob'); grant all on own to ann;
+        alter table own enable row level security; create policy p on own using (who = current_user);
+        create table whole (k int primary key) partition by list (k); create table part (k int primary key); insert into part values (1);
+        create table homes (k int primary key, p place, photo oid); insert into homes values (1, '(main,2020-01-01 00:00Z)', lo_from_bytea(0, 'old'))"
+    T=$(now)
+    q "delete from users; insert into users values (2, 'a'), (3, 'c'); insert into prefs values ('A'), ('c'); update own set who = 'ann';
+        alter table whole attach partition part default; select lo_unlink(photo) from homes; delete from homes"
+    answers <<END
+restore table users to system time $T where id = 3 ;; restore table users, prefs to system time $T where mail::text ilike 'a' => 23503
+select * from users join prefs using (mail) order by id ;; select mail from prefs order by 1 => a|1 c|3 a c
+set role ann ;; restore table own to system time $T where true ;; table own => 42501 1|ann
+restore table whole to system time $T where true => 0A000
+set datestyle = sql ;; set timezone = 'Asia/Kolkata' ;; set client_min_messages = error ;; restore table homes to system time $T where true =>
+select (p).at = '2020-01-01 00:00Z', encode(lo_get(photo), 'escape') from homes => t|old
+alter type place drop attribute street, add attribute zip text ;; restore table homes to system time $T where true => 55000
+END
+}
+
 @test "INSERT and CREATE TABLE AS read the past, also of a table or a type that has changed" {
     start_node
     q "create type mood as enum ('sad', 'glad'); create type pair as (a int, b int); create domain small as int; create role ann;
@@ -75,7 +98,7 @@ create table empty as select k from t as of system time $T with no data ;; selec
 set role ann ;; create temp table stolen as select k from t as of system time $T => 42501
 drop table t ;; create table copy as select * from t as of system time $T ;; table copy order by 1 => 1|sad|(1,2)|5 2|glad||50
 truncate copy ;; alter domain small add check (value < 10) ;; insert into copy select * from t as of system time $T => 23514
-alter type mood rename value 'sad' to 'low' ;; insert into copy (m) select m from t as of system time $T => 22P02
+alter type mood rename value 'sad' to 'low' ;; insert into copy (m) select m from t as of system time $T returning m => low glad
 drop type pair cascade ;; create table pairs as select p from t as of system time $T => 42704
 update wide set m = (select 'x' as of system time $T) => 0A000
 create materialized view v as select 1 as of system time $T => 0A000

@@ -102,6 +102,10 @@ END
     q "create table parts (day date, v text) partition by range (day); create table part partition of parts default; create index on parts (day);
         insert into parts values (current_date - 2, 'old'), (current_date + 2, 'new'); alter table parts set (expire_column = day)"
     await_answer 'select v from parts' new
+    q "set timezone = 'America/Los_Angeles'; create table here (at timestamp primary key, v text) with (expire_column = at);
+        insert into here values (localtimestamp - interval '1 hour', 'old'), (localtimestamp + interval '2 hours', 'new')"
+    await_answer 'select v from here' new
+    answers <<<"alter table here set (expire_time_zone = 'Mars') ;; alter table here reset (expire_column) ;; select reloptions is null from pg_class where relname = 'here' => 22023 t"
 }
 
 @test "a view is refreshed from the changes, at an interval, or in full with a reason" {
@@ -122,6 +126,7 @@ begin ;; $(how sums) ;; delete from t where k = 4 ;; commit ;; $(how sums) => in
 alter table t add w int ;; $(how sums) => full|a table of the query was altered, truncated or replaced|10
 insert into t select k, 0, 0 from generate_series(1001, 5000) k ;; $(how sums) => full|too many rows have changed|10
 delete from t where k = 5 purge ;; $(how sums) => full|the history since the last refresh has expired|10
+set extra_float_digits = 0 ;; $(how sums) => full|a setting, a library or the owner has changed|10
 alter materialized view sums set (refresh_interval = '1 second') ;; delete from t where g > 0 =>
 END
     await_answer 'select count(*) from sums' 1

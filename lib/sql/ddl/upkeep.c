@@ -4,12 +4,13 @@
 #include "sql/catalog/policy.h"
 #include "sql/catalog/upkeep/records.h"
 #include "sql/types/datetime/calendar.h"
+#include "sql/types/datetime/timezone.h"
 #include "sql/types/text/keywords.h"
 
 bool is_upkeep_option(const char *name)
 {
     return ddl_equal(name, EXPIRE_COLUMN) || ddl_equal(name, EXPIRE_AFTER) ||
-           ddl_equal(name, REFRESH_INTERVAL);
+           ddl_equal(name, EXPIRE_TIME_ZONE) || ddl_equal(name, REFRESH_INTERVAL);
 }
 
 status expiry_find_column(const struct table_desc *t, const struct column_desc **out)
@@ -98,17 +99,41 @@ static status is_restoring(const struct ddl *d, bool *out)
     return STATUS_OK;
 }
 
-status upkeep_follow_options(const struct ddl *d, const struct table_desc *t)
+/* The runs have other settings than the application's sessions. */
+static status record_time_zone(const struct ddl *d, struct table_desc *t,
+                               const struct column_desc *c)
+{
+    const struct time_zone *zone = d->c->settings.time_zone;
+    const char             *name = view_option(t, EXPIRE_TIME_ZONE);
+
+    if (name != NULL)
+        return time_zone_find(d->c->time_zones, slice_cstr(name), &zone);
+    if (type_base_oid(c->type) == OID_TIMESTAMPTZ)
+        return STATUS_OK;
+    name = zone != NULL ? time_zone_name(zone) : "UTC";
+    relation_put_option(d, t, EXPIRE_TIME_ZONE, name);
+    ddl_notice(d, status_hint(status_new(ST_SUCCESS,
+                                         "the values of column \"%s\" expire in time zone \"%s\"",
+                                         c->name, name),
+                              "To change that, set " EXPIRE_TIME_ZONE "."));
+    return STATUS_OK;
+}
+
+status upkeep_follow_options(const struct ddl *d, struct table_desc *t)
 {
     const struct column_desc *column = NULL;
     bool                      is_held;
 
     TRY_RETURN(check_options(t));
+    if (view_option(t, EXPIRE_COLUMN) == NULL)
+        relation_put_option(d, t, EXPIRE_TIME_ZONE, NULL);
     if (!relation_has_schedule(t))
         return schedule_stop(d->c->txn, d->a, (struct upkeep_id){t->oid, 0});
     TRY_RETURN(gate_require(catalog_view_txns(d->v), GATE_UPKEEP));
-    if (!relation_is_materialized(t))
+    if (!relation_is_materialized(t)) {
         TRY_RETURN(expiry_find_column(t, &column));
+        TRY_RETURN(record_time_zone(d, t, column));
+    }
     TRY_RETURN(is_restoring(d, &is_held));
     if (is_held) {
         ddl_warning(d, status_hint(status_new(ST_SUCCESS,

@@ -1,4 +1,4 @@
-/* lib/sql/ddl/upkeep.h: the options that give a relation a schedule: expire_column and expire_after
+/* lib/sql/ddl/upkeep.h: the options that give a relation a schedule: expire_column and others
  * of a table, and refresh_interval of a materialized view (docs/design/23-upkeep.md). */
 #ifndef LINERA_SQL_DDL_UPKEEP_H
 #define LINERA_SQL_DDL_UPKEEP_H
@@ -7,7 +7,7 @@
 
 bool             is_upkeep_option(const char *name);
 /* Such an option of the draft has been set or removed: check them, and start or stop the schedule. */
-status MAY_YIELD upkeep_follow_options(const struct ddl *d, const struct table_desc *t) MUST_CHECK;
+status MAY_YIELD upkeep_follow_options(const struct ddl *d, struct table_desc *t) MUST_CHECK;
 /* The draft's column is renamed, or dropped if `to` is NULL. */
 status MAY_YIELD upkeep_follow_column(const struct ddl *d, struct table_desc *t, const char *from,
                                       const char *to) MUST_CHECK;

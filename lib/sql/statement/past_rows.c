@@ -1,6 +1,8 @@
 #include "sql/statement/past_rows.h"
 
 #include "sql/bind/row_spool.h"
+#include "sql/catalog/named/named.h"
+#include "sql/copier/definition.h"
 #include "sql/eval/eval.h"
 #include "sql/facts.h"
 #include "sql/parse/own_syntax.h"
@@ -46,10 +48,35 @@ struct filling {
     struct past       *past;
     struct row_spool  *into;
     struct arena      *arena, *scratch;
+    struct sql_context printing; /* the past one, with styles that lose nothing */
     struct conversion *conversions;
     datum             *values;
     bool              *nulls;
 };
+
+/* Whether the old values of a type are valid ones now, with the same meaning. */
+static status check_type(const struct past *p, uint32_t type)
+{
+    uint32_t relation = row_type_relation(type),
+             oid = relation != 0 ? relation : user_type_element(type);
+    enum object_kind kind = relation != 0 ? OBJECT_TABLE : OBJECT_TYPE;
+    const char      *why = "has been dropped";
+
+    if (!type_oid_is_user(type) || oid < OID_FIRST_USER)
+        return STATUS_OK;
+    struct descriptor then = catalog_peek(p->read->view, kind, oid),
+                      now = catalog_peek(p->present.catalog, kind, oid);
+
+    if (then.any == NULL || now.any == NULL || !definition_fits(then, now, 0, &why))
+        return status_hint(status_new(ST_WRONG_STATE,
+                                      "cannot write old values of type \"%s\", which %s",
+                                      type_by_oid(type)->name, why),
+                           "Convert them in the query of INSERT ... SELECT ... AS OF SYSTEM TIME.");
+    for (size_t i = 0; kind == OBJECT_TABLE && i < then.table->column_count; i++)
+        if (!then.table->columns[i].dropped)
+            TRY_RETURN(check_type(p, then.table->columns[i].type));
+    return kind == OBJECT_TYPE ? check_type(p, then.named->type.over) : STATUS_OK;
+}
 
 static status plan_conversion(struct filling *f, size_t i, uint32_t type)
 {
@@ -58,10 +85,12 @@ static status plan_conversion(struct filling *f, size_t i, uint32_t type)
 
     k->from = type_base(type_by_oid(type));
     k->to = type_base(type_by_oid(f->into->types[i]));
+    if (k->from->oid == k->to->oid)
+        return check_type(f->past, k->to->oid);
     /* An untyped literal of the query has become a text. */
     k->uses_text = type_oid_is_user(k->from->oid) || type_oid_is_user(k->to->oid) ||
                    (k->from->oid == OID_TEXT && k->to->category != 'S');
-    if (k->uses_text || k->from == k->to)
+    if (k->uses_text)
         return STATUS_OK;
     value = expr_new(f->arena, EXPR_PARAM, k->from->oid, -1, -1);
     value->param.number = 1;
@@ -95,7 +124,8 @@ static status convert(struct filling *f, size_t i)
 
     buf_init_in(&text, f->scratch);
     if (!*null && k->uses_text) {
-        TRY_RETURN(k->from->output(f->past->context, k->from, old, &text));
+        TRY_RETURN(k->from->output(k->to->category == 'S' ? f->past->context : &f->printing,
+                                   k->from, old, &text));
         TRY_RETURN(
             k->to->input(now, f->scratch, k->to, arena_copy(f->scratch, buf_slice(&text)), -1, v));
     } else if (!*null && k->cast != NULL) {
@@ -107,7 +137,7 @@ static status convert(struct filling *f, size_t i)
     if (*null || declared->base_typmod < 0)
         return domain_check(now, declared, *v, *null);
     buf_reset(&text);
-    TRY_RETURN(k->to->output(now, k->to, *v, &text));
+    TRY_RETURN(k->to->output(&f->printing, k->to, *v, &text));
     return declared->input(now, f->scratch, declared, arena_copy(f->scratch, buf_slice(&text)), -1,
                            v);
 }
@@ -131,16 +161,20 @@ status past_fill(struct past *p, struct inner_query q, struct row_spool *into)
     SCOPED(arena) struct arena *a = arena_new(env_heap(p->context->env), p->context->account);
     SCOPED(arena) struct arena *scratch = arena_new(arena_heap(a), arena_account(a));
     size_t                      size = into->column_count + 1;
+    struct filling              f = {.past = p,
+                                     .into = into,
+                                     .arena = a,
+                                     .scratch = scratch,
+                                     .printing = *p->context,
+                                     .conversions = ARENA_ARRAY(a, struct conversion, size),
+                                     .values = ARENA_ARRAY(a, datum, size),
+                                     .nulls = ARENA_ARRAY(a, bool, size)};
 
+    f.printing.settings.date_style = DATE_STYLE_ISO;
+    f.printing.settings.extra_float_digits = 1;
     q.describe = describe;
     q.sink = take_rows;
-    q.sink_arg = &(struct filling){.past = p,
-                                   .into = into,
-                                   .arena = a,
-                                   .scratch = scratch,
-                                   .conversions = ARENA_ARRAY(a, struct conversion, size),
-                                   .values = ARENA_ARRAY(a, datum, size),
-                                   .nulls = ARENA_ARRAY(a, bool, size)};
+    q.sink_arg = &f;
     q.fault = "a query with AS OF SYSTEM TIME cannot write";
     return inner_query_run(p->context, &q);
 }

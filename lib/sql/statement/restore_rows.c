@@ -4,8 +4,10 @@
 
 #include "sql/bind/row_spool.h"
 #include "sql/catalog/history/historical_view.h"
+#include "sql/catalog/named/named.h"
 #include "sql/catalog/partition.h"
 #include "sql/catalog/primary_key.h"
+#include "sql/ddl/history/undo.h"
 #include "sql/parse/own_syntax.h"
 #include "sql/statement/past_rows.h"
 #include "sql/types/text/keywords.h"
@@ -22,6 +24,7 @@ struct shared_column {
     const struct column_desc *now;             /* NULL: ctid */
     const char               *name, *old_name; /* quoted */
     const char               *label;           /* in the row spools */
+    const char               *equals;          /* its type's operator */
     bool                      is_key;
 };
 
@@ -32,6 +35,7 @@ struct restored {
     slice                    condition;
     struct shared_column    *columns;
     size_t                   column_count;
+    bool                     has_policies;
     struct row_spool        *matching, *old; /* keys that match now; rows as they were */
 };
 
@@ -43,7 +47,7 @@ struct restore {
     struct restored    *tables;
     size_t              count;
     struct row_spool   *sets;
-    uint64_t            written;
+    uint64_t            written, large_objects;
 };
 
 /* ---- names ---- */
@@ -101,11 +105,7 @@ static status lock_table(struct restore *r, const PgQuery__RangeVar *name, struc
         return catalog_relation_missing(v, schema, name->relname);
     if (t->kind != RELATION_TABLE || t->virtual_table != NULL || t->view_text != NULL)
         return status_new(ST_WRONG_OBJECT_TYPE, "\"%s\" is not a table", t->name);
-    if (t->hierarchy.child_count > 0 && !table_is_partitioned(t))
-        return status_new(ST_FEATURE_NOT_SUPPORTED,
-                          "RESTORE TABLE ... WHERE is not supported for table \"%s\", which has "
-                          "inheritance children",
-                          t->name);
+    TRY_RETURN(hierarchy_lock_all(v, r->a, t, TABLE_LOCK_WRITE, &(struct table_list){0}));
     for (const struct restored *other = r->tables; other < x; other++)
         if (other->table->oid == t->oid || hierarchy_descends(v, t, other->table->oid) ||
             hierarchy_descends(v, other->table, t->oid))
@@ -122,6 +122,15 @@ static bool has_column(const struct table_desc *t, int16_t number)
     return (size_t)number <= t->column_count && !t->columns[number - 1].dropped;
 }
 
+/* Whether built-in operators can compare their values. */
+static bool are_comparable(uint32_t x, uint32_t y)
+{
+    const struct type *a = type_base(type_by_oid(x)), *b = type_base(type_by_oid(y));
+
+    return a == b || (a->oid < OID_FIRST_USER_TYPE && b->oid < OID_FIRST_USER_TYPE &&
+                      a->category == b->category);
+}
+
 /* Whether the index identifies rows, and did so at that time. */
 static bool is_key_since(const struct index_desc *x, const struct table_desc *now,
                          const struct table_desc *then)
@@ -129,7 +138,8 @@ static bool is_key_since(const struct index_desc *x, const struct table_desc *no
     for (size_t i = 0; i < x->part_count; i++) {
         int16_t number = x->parts[i].column;
 
-        if (number == 0 || !has_column(then, number) || !now->columns[number - 1].not_null)
+        if (number == 0 || !has_column(then, number) || !now->columns[number - 1].not_null ||
+            !are_comparable(now->columns[number - 1].type, then->columns[number - 1].type))
             return false;
     }
     return index_is_unique_key(x) && x->state == INDEX_PUBLIC && x->predicate_text == NULL &&
@@ -162,6 +172,47 @@ static struct row_spool *add_set(struct restore *r, const struct restored *x, co
     return r->sets = s;
 }
 
+static status refuse(const struct table_desc *t, const char *why)
+{
+    return status_hint(
+        status_new(ST_FEATURE_NOT_SUPPORTED,
+                   "RESTORE TABLE ... WHERE is not supported for table \"%s\", which %s", t->name,
+                   why),
+        "Restore the whole table, or use INSERT ... SELECT ... AS OF SYSTEM TIME.");
+}
+
+/* `t` is in `own`, and is `root` or its descendant. Otherwise old rows would count as new ones, or as
+ * deleted ones. */
+static status check_members(const struct catalog_view *own, const struct catalog_view *other,
+                            const struct table_desc *t, uint32_t root, bool has_key)
+{
+    const struct table_desc *same = catalog_peek_table(other, t->oid);
+
+    if (t->hierarchy.child_count > 0 && !table_is_partitioned(t))
+        return refuse(t, "has or had inheritance children");
+    if (same != NULL && t->oid != root && !hierarchy_descends(other, same, root))
+        return refuse(t, "was attached or detached since that time");
+    if (same != NULL && !has_key && same->storage_id != t->storage_id)
+        return refuse(t, "has no key, and was truncated or rewritten since that time");
+    for (size_t i = 0; i < t->hierarchy.child_count; i++)
+        if ((same = catalog_peek_table(own, t->hierarchy.children[i])) != NULL)
+            TRY_RETURN(check_members(own, other, same, root, has_key));
+    return STATUS_OK;
+}
+
+/* It must not depend on the search path. */
+static const char *equality_of(const struct restore *r, uint32_t type)
+{
+    uint32_t base = type_base_oid(type);
+    uint32_t schema = type_oid_is_user(base) || type_element_oid(base) != 0
+                          ? OID_SCHEMA_PG_CATALOG
+                          : catalog_builtin_schema(r->past.present.catalog, base);
+
+    return arena_printf(
+        r->a, "OPERATOR(%s.=)",
+        quoted_name(r->a, catalog_peek_schema(r->past.present.catalog, schema)->name));
+}
+
 /* Columns are paired by number, so a rename does not matter. */
 static status pair_columns(struct restore *r, struct restored *x)
 {
@@ -173,10 +224,12 @@ static status pair_columns(struct restore *r, struct restored *x)
     const struct index_desc *key = find_key(now, then);
 
     if (key == NULL && primary_key_index(now) != 0)
-        return status_hint(status_new(ST_FEATURE_NOT_SUPPORTED,
-                                      "table \"%s\" has no key that identifies its old rows",
-                                      now->name),
-                           "Use INSERT ... SELECT ... AS OF SYSTEM TIME.");
+        return refuse(now, "had another primary key at that time");
+    TRY_RETURN(
+        check_members(r->past.present.catalog, r->past.read->view, now, now->oid, key != NULL));
+    TRY_RETURN(
+        check_members(r->past.read->view, r->past.present.catalog, then, now->oid, key != NULL));
+    x->has_policies = now->row_security || then->row_security;
     x->old_name = name_in(r->a, r->past.read->view, then);
     x->columns = ARENA_ARRAY(r->a, struct shared_column, now->column_count + 1);
     for (const struct column_desc *c = now->columns; c < now->columns + now->column_count; c++) {
@@ -186,16 +239,20 @@ static status pair_columns(struct restore *r, struct restored *x)
             is_key |= key->parts[i].column == c->number;
         if (c->dropped || !has_column(then, c->number) || (c->generated_stored && !is_key))
             continue;
-        x->columns[x->column_count++] = (struct shared_column){
-            c, quoted_name(r->a, c->name), quoted_name(r->a, then->columns[c->number - 1].name),
-            arena_printf(r->a, "linera_%d", c->number), is_key};
+        x->columns[x->column_count++] =
+            (struct shared_column){c,
+                                   quoted_name(r->a, c->name),
+                                   quoted_name(r->a, then->columns[c->number - 1].name),
+                                   arena_printf(r->a, "linera_%d", c->number),
+                                   equality_of(r, c->type),
+                                   is_key};
     }
     if (x->column_count == 0)
         return status_new(ST_WRONG_STATE, "table \"%s\" has none of its columns of that time",
                           now->name);
     if (key == NULL)
         x->columns[x->column_count++] =
-            (struct shared_column){NULL, "ctid", "ctid", "linera_0", true};
+            (struct shared_column){NULL, "ctid", "ctid", "linera_0", equality_of(r, OID_TID), true};
     x->matching = add_set(r, x, "matching", true);
     x->old = add_set(r, x, "old", false);
     return STATUS_OK;
@@ -225,8 +282,8 @@ static bool is_updated(const struct shared_column *k)
     return is_inserted(k) && k->now->identity != IDENTITY_ALWAYS;
 }
 
-/* Repeat the pattern for some columns. In it, N is the column's name, O its old name, and L its
- * label. A name that is the whole pattern is read as a value. */
+/* Repeat the pattern for some columns. In it, N is the column's name, O its old name, L its
+ * label, and E its equality. A name that is the whole pattern is read as a value. */
 static const char *list(const struct restore *r, const struct restored *x, column_filter *filter,
                         const char *pattern, const char *separator)
 {
@@ -244,6 +301,7 @@ static const char *list(const struct restore *r, const struct restored *x, colum
             buf_append_cstr(&text, *at == 'N'   ? k->name
                                    : *at == 'O' ? k->old_name
                                    : *at == 'L' ? k->label
+                                   : *at == 'E' ? k->equals
                                                 : (char[]){*at, '\0'});
     }
     return arena_cstr(r->a, buf_slice(&text));
@@ -292,9 +350,40 @@ static status find_old(struct restore *r, const struct restored *x)
     return past_fill(
         &r->past,
         query_of(r, arena_printf(r->a, "%s, %s WHERE %s AND (%.*s) IS NOT TRUE", select,
-                                 x->matching->name, list(r, x, is_key, "O = L", " AND "),
+                                 x->matching->name, list(r, x, is_key, "O E L", " AND "),
                                  SLICE_FMT(x->condition))),
         x->old);
+}
+
+static const char *new_keys(const struct restore *r, const struct restored *x)
+{
+    return arena_printf(r->a, "(SELECT * FROM %s EXCEPT SELECT %s FROM %s) linera_new",
+                        x->matching->name, list(r, x, is_key, "L", ", "), x->old->name);
+}
+
+static status refuse_hidden(void *restored, UNUSED const struct batch *b)
+{
+    return status_new(ST_INSUFFICIENT_PRIVILEGE,
+                      "row-level security hides the old state of a matching row of table \"%s\"",
+                      ((const struct restored *)restored)->table->name);
+}
+
+/* Such a row would be deleted as a new one. This query has only keys and built-in operators. */
+static status check_hidden(struct restore *r, struct restored *x)
+{
+    uint32_t           user = r->c->user_oid;
+    struct inner_query q =
+        query_of(r, arena_printf(r->a, "SELECT 1 FROM %s, %s WHERE %s LIMIT 1", x->old_name,
+                                 new_keys(r, x), list(r, x, is_key, "O E L", " AND ")));
+
+    q.sink = refuse_hidden;
+    q.sink_arg = x;
+    q.is_builtin = true;
+    r->c->user_oid = OID_ROLE_BOOTSTRAP;
+    status st = inner_query_run(r->c, &q);
+
+    r->c->user_oid = user;
+    return st;
 }
 
 /* ---- writing ---- */
@@ -304,12 +393,8 @@ static const char *deletion(const struct restore *r, const struct restored *x)
 {
     if (x->matching->count == 0)
         return NULL;
-    return arena_printf(
-        r->a,
-        "DELETE FROM %s USING (SELECT * FROM %s EXCEPT SELECT %s FROM %s) linera_new "
-        "WHERE %s",
-        x->name, x->matching->name, list(r, x, is_key, "L", ", "), x->old->name,
-        list(r, x, is_key, "N = L", " AND "));
+    return arena_printf(r->a, "DELETE FROM %s USING %s WHERE %s", x->name, new_keys(r, x),
+                        list(r, x, is_key, "N E L", " AND "));
 }
 
 static const char *update(const struct restore *r, const struct restored *x)
@@ -321,7 +406,7 @@ static const char *update(const struct restore *r, const struct restored *x)
     return arena_printf(r->a,
                         "UPDATE %s SET %s FROM %s WHERE %s "
                         "AND pg_catalog.record_image_ne(ROW(%s), ROW(%s))",
-                        x->name, assignments, x->old->name, list(r, x, is_key, "N = L", " AND "),
+                        x->name, assignments, x->old->name, list(r, x, is_key, "N E L", " AND "),
                         list(r, x, is_updated, "N", ", "), list(r, x, is_updated, "L", ", "));
 }
 
@@ -334,7 +419,7 @@ static const char *insertion(const struct restore *r, const struct restored *x)
                         "WHERE NOT EXISTS (SELECT FROM %s WHERE %s)",
                         x->name, list(r, x, is_inserted, "N", ", "),
                         list(r, x, is_inserted, "L", ", "), x->old->name, x->name,
-                        list(r, x, is_key, "N = L", " AND "));
+                        list(r, x, is_key, "N E L", " AND "));
 }
 
 static status report(void *restore, const struct batch *b)
@@ -358,7 +443,8 @@ static status report(void *restore, const struct batch *b)
     return STATUS_OK;
 }
 
-/* The writes run in the order of the select list. Deletions come first, to free unique values. */
+/* The writes run in the order of the select list. Deletions come first, to free unique values. The
+ * action of a foreign key would destroy rows that are right, or that the user has not named. */
 static status write_all(struct restore *r)
 {
     static const char *(*const generators[WRITE_KINDS])(
@@ -384,10 +470,58 @@ static status write_all(struct restore *r)
     q.sink_arg = r;
     q.avoids_scans = true;
     txn_step_within_statement(r->c->txn);
-    return inner_query_run(r->c, &q);
+    r->c->skips_fk_actions = true;
+    status st = inner_query_run(r->c, &q);
+
+    r->c->skips_fk_actions = false;
+    return status_code(st) == ST_FOREIGN_KEY_VIOLATION
+               ? status_hint(st, "Restore the rows of both tables in one statement.")
+               : st;
 }
 
-static status read_all(struct restore *r)
+/* ---- large objects ---- */
+
+struct oid_column {
+    struct restore          *restore;
+    const struct table_desc *table;
+    uint32_t                 type;
+};
+
+static status take_oids(void *column, const struct batch *b)
+{
+    struct oid_column *k = column;
+    struct restore    *r = k->restore;
+    struct sql_context then = *r->c;
+
+    then.txn = r->past.read->txn;
+    then.catalog = r->past.read->view;
+    for (size_t i = 0; i < batch_live_count(b); i++)
+        TRY_RETURN(large_objects_bring_back_value(r->c, &then, k->table, k->type,
+                                                  b->columns[0].values[batch_live_row(b, i)],
+                                                  &r->large_objects));
+    return STATUS_OK;
+}
+
+static status bring_back_large_objects(struct restore *r, const struct restored *x)
+{
+    for (const struct shared_column *k = x->columns; k < x->columns + x->column_count; k++) {
+        if (k->now == NULL || !holds_oids(k->now->type))
+            continue;
+        struct inner_query q =
+            query_of(r, arena_printf(r->a, "SELECT %s FROM %s WHERE %s IS NOT NULL", k->label,
+                                     x->old->name, k->label));
+
+        q.sink = take_oids;
+        q.sink_arg = &(struct oid_column){r, x->table, k->now->type};
+        txn_step_within_statement(r->c->txn);
+        TRY_RETURN(inner_query_run(r->c, &q));
+    }
+    return STATUS_OK;
+}
+
+/* ---- the statement ---- */
+
+static status restore_all(struct restore *r)
 {
     for (struct restored *x = r->tables; x < r->tables + r->count; x++) {
         TRY_RETURN(pair_columns(r, x));
@@ -395,7 +529,14 @@ static status read_all(struct restore *r)
         TRY_RETURN(find_matching(r, x));
         past_switch(&r->past, true);
         TRY_RETURN(find_old(r, x));
+        if (x->has_policies && x->matching->count > 0)
+            TRY_RETURN(check_hidden(r, x));
     }
+    past_switch(&r->past, false);
+    TRY_RETURN(write_all(r));
+    for (const struct restored *x = r->tables; x < r->tables + r->count; x++)
+        TRY_RETURN(bring_back_large_objects(r, x));
+    large_objects_warn_returned(r->c, r->large_objects);
     return STATUS_OK;
 }
 
@@ -421,10 +562,8 @@ status restore_rows(struct sql_context *c, const struct own_syntax *own, const c
     status st = past_enter(c, a, own, text, params, &r.past);
 
     if (st_ok(st))
-        st = read_all(&r);
+        st = restore_all(&r);
     past_leave(&r.past);
-    TRY_RETURN(st);
-    TRY_RETURN(write_all(&r));
     *count = r.written;
-    return STATUS_OK;
+    return st;
 }

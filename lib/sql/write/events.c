@@ -151,7 +151,8 @@ static status run_check(struct write_session *s, struct fk_event *e)
 
 bool fk_may_wait(const struct fk_event *e)
 {
-    return !e->is_due && constraint_is_deferred(e->target->session->c, e->constraint) &&
+    return !e->is_due && !e->skips_action &&
+           constraint_is_deferred(e->target->session->c, e->constraint) &&
            (e->kind != FK_PARENT || fk_action_of(e) == FK_NO_ACTION);
 }
 

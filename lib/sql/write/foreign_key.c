@@ -289,6 +289,7 @@ static status note_parent(struct write_target *t, const struct table_desc *child
     e->child = child;
     e->constraint = k;
     e->deletes = row == NULL;
+    e->skips_action = t->session->c->skips_fk_actions && t->session->c->frame == NULL;
     e->old_values = take_values(t->session->a, l, old, k->ref_columns, k->column_count, NULL);
     if (row != NULL)
         e->new_values =

@@ -18,6 +18,8 @@ enum fk_pass { FK_PASS_KEYS, FK_PASS_ROWS };
 
 static inline enum fk_action fk_action_of(const struct fk_event *e)
 {
+    if (e->skips_action)
+        return FK_NO_ACTION;
     return e->deletes ? e->constraint->on_delete : e->constraint->on_update;
 }
 

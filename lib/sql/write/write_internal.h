@@ -39,9 +39,10 @@ struct fk_event {
     struct write_target          *target;     /* the table that changed */
     datum                        *old_values; /* of the constraint's columns; PARENT */
     bool                          deletes;
-    bool                          is_due; /* it was deferred, and must run now */
-    bool                  is_cleared;     /* FK_CONFLICT: a batched check has found no conflict */
-    datum                *new_values;     /* NULL when the row is deleted */
+    bool                          skips_action; /* see sql_context.skips_fk_actions */
+    bool                          is_due;       /* it was deferred, and must run now */
+    bool                  is_cleared; /* FK_CONFLICT: a batched check has found no conflict */
+    datum                *new_values; /* NULL when the row is deleted */
     bool                 *new_nulls;
     slice                 row_key; /* FK_CHILD, FK_CONFLICT: to check that the row still exists */
     int                   depth;

@@ -16,6 +16,7 @@
 
 #define EXPIRE_COLUMN    "expire_column"
 #define EXPIRE_AFTER     "expire_after"
+#define EXPIRE_TIME_ZONE "expire_time_zone"
 #define REFRESH_INTERVAL "refresh_interval"
 
 typedef Linera__Upkeep__Schedule started_schedule;

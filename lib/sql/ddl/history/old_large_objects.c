@@ -14,7 +14,7 @@ struct oid_scan {
     void                    *arg;
 };
 
-static bool holds_oids(uint32_t type)
+bool holds_oids(uint32_t type)
 {
     uint32_t base = type_base_oid(type), element = type_element_oid(base);
 
@@ -150,10 +150,32 @@ status large_objects_bring_back(const struct ddl *d, const struct as_of_catalog 
     for (size_t i = 0; i < count && st_ok(st); i++)
         st = table_each_oid(d, catalog_pin_table(d->v, relations[i]), bring_back, &x);
     catalog_view_close(x.then.catalog);
-    if (st_ok(st) && x.count > 0)
-        ddl_warning(d,
+    if (st_ok(st))
+        large_objects_warn_returned(d->c, x.count);
+    return st;
+}
+
+status large_objects_bring_back_value(struct sql_context *c, const struct sql_context *then,
+                                      const struct table_desc *t, uint32_t type, datum value,
+                                      uint64_t *count)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(c->env), c->account);
+    struct returning    x = {.d = &(struct ddl){.c = c, .a = a, .v = c->catalog}, .then = *then};
+    struct large_store *s;
+
+    TRY_RETURN(large_store_open(c, a, t->database_oid, TABLE_LOCK_READ, &s));
+    if (s->schema != 0)
+        TRY_RETURN(
+            visit_value(&(struct oid_scan){.t = t, .fn = bring_back, .arg = &x}, type, value));
+    *count += x.count;
+    return STATUS_OK;
+}
+
+void large_objects_warn_returned(struct sql_context *c, uint64_t count)
+{
+    if (count > 0)
+        ddl_warning(&(struct ddl){.c = c},
                     status_new(ST_SUCCESS,
                                "large objects that come back with the rows, without grants: %llu",
-                               (unsigned long long)x.count));
-    return st;
+                               (unsigned long long)count));
 }

@@ -139,6 +139,13 @@ status MAY_YIELD table_each_oid(const struct ddl *d, const struct table_desc *t,
  * INSUFFICIENT_PRIVILEGE: the current user does not own one of them, then and now. */
 status MAY_YIELD large_objects_bring_back(const struct ddl *d, const struct as_of_catalog *e,
                                           const uint32_t *relations, size_t count) MUST_CHECK;
+/* The same for one value of `t`, whose type holds OIDs. It adds to *count, which is for the warning. */
+bool             holds_oids(uint32_t type);
+status MAY_YIELD large_objects_bring_back_value(struct sql_context       *c,
+                                                const struct sql_context *then,
+                                                const struct table_desc *t, uint32_t type,
+                                                datum value, uint64_t *count) MUST_CHECK;
+void             large_objects_warn_returned(struct sql_context *c, uint64_t count);
 
 /* ---- database.c, rename.c, alter_type.c ---- */
 

@@ -50,19 +50,19 @@ static status each_member(struct increment *x,
 
 /* ---- the record ---- */
 
-/* What else the result depends on. */
+/* What else the result depends on. Casts of floats and bytea to text count as immutable. */
 static uint64_t context_of(const struct increment *x)
 {
     const struct sql_settings *s = &x->c->settings;
-    const char                *text = arena_printf(x->a, "%s %u %d", library_versions(x->c, x->a),
-                                                   x->view->owner_oid, (int)sql_dialect(x->c));
+    const char                *text =
+        arena_printf(x->a, "%s %u %d %d %d", library_versions(x->c, x->a), x->view->owner_oid,
+                     (int)sql_dialect(x->c), MIN(s->extra_float_digits, 1), s->bytea_output_escape);
 
     if ((x->effects & (EFFECT_SETTINGS | EFFECT_OUTPUT)) != 0)
-        text = arena_printf(x->a, "%s %s %s %d %d %d %d %d %d %d", text, x->c->user,
+        text = arena_printf(x->a, "%s %s %s %d %d %d %d %d", text, x->c->user,
                             s->time_zone != NULL ? time_zone_name(s->time_zone) : "UTC",
                             (int)s->date_style, (int)s->date_order, (int)s->interval_style,
-                            s->extra_float_digits, s->bytea_output_escape, s->has_dollar,
-                            s->quotes_all);
+                            s->has_dollar, s->quotes_all);
     return hash_bytes(text, strlen(text), 0) | 1;
 }
 

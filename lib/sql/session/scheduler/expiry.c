@@ -24,6 +24,7 @@ void expiry_describe(struct scheduled_run *r, const struct catalog_view *v,
 {
     struct expiry            *e = &r->expiry;
     const char               *after = view_option(t, EXPIRE_AFTER);
+    const char               *zone = view_option(t, EXPIRE_TIME_ZONE);
     const struct column_desc *column;
     SCOPED(buf) struct buf    literal = {0};
 
@@ -36,8 +37,18 @@ void expiry_describe(struct scheduled_run *r, const struct catalog_view *v,
                                  t->name);
     if (st_ok(r->obstacle))
         r->obstacle = expiry_need_index(r->a, t, column);
+    bool is_local = st_ok(r->obstacle) && type_base_oid(column->type) != OID_TIMESTAMPTZ;
+
+    if (is_local && zone == NULL) /* the column's type has changed */
+        r->obstacle = status_new(ST_WRONG_STATE, "table \"%s\" needs " EXPIRE_TIME_ZONE, t->name);
     if (!st_ok(r->obstacle))
         return;
+    if (is_local) {
+        buf_append_cstr(&literal, " AT TIME ZONE ");
+        text_quote_literal(slice_cstr(zone), &literal);
+    }
+    e->in_zone = arena_cstr(r->a, buf_slice(&literal));
+    buf_reset(&literal);
     text_quote_literal(slice_cstr(after != NULL ? after : "0"), &literal);
     e->schema = arena_strdup(r->a, catalog_peek_schema(v, t->schema_oid)->name);
     e->name = arena_strdup(r->a, t->name);
@@ -72,9 +83,10 @@ status expiry_before_commit(struct scheduled_run *r, struct sql_session *s)
 static const char *cutoff_at(struct arena *a, const struct expiry *e, uint64_t us)
 {
     return arena_printf(a,
-                        "(pg_catalog.to_timestamp(%llu::pg_catalog.float8) OPERATOR(pg_catalog.-) "
-                        "%s::interval)::pg_catalog.%s",
-                        (unsigned long long)(us - CLOCK_ERROR_US) / 1000000, e->after, e->type);
+                        "((pg_catalog.to_timestamp(%llu::pg_catalog.float8) OPERATOR(pg_catalog.-) "
+                        "%s::interval)%s)::pg_catalog.%s",
+                        (unsigned long long)(us - CLOCK_ERROR_US) / 1000000, e->after, e->in_zone,
+                        e->type);
 }
 
 /* The first row that is due by then, in whole seconds from now; -1: there is none. */

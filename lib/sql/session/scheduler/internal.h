@@ -13,6 +13,7 @@ enum { RUN_TAG_SIZE = 64 };
 
 /* What an expiry deletes. The strings are SQL. */
 struct expiry {
+    const char *in_zone; /* SQL that follows a timestamptz, to make it a local time; may be empty */
     const char *schema, *name; /* not quoted */
     const char *table, *column, *type, *after;
     uint64_t    version; /* of the table's descriptor */
