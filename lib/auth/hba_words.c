@@ -171,6 +171,8 @@ const char *words_mask(struct arena *a, const char *text, const char *part, cons
             s.at++;
         else
             st_clear(scan_word(&s, &w));
+        if (strstr(w.text, part) != NULL && *s.at == '#') /* it was meant as a part of the word */
+            s.at += strcspn(s.at, " \t\r\n");
         buf_append_slice(&out, strstr(w.text, part) != NULL
                                    ? slice_cstr(mask)
                                    : slice_make(start, (size_t)(s.at - start)));

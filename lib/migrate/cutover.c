@@ -91,6 +91,7 @@ static status prepare(struct migration *m)
         TRY_RETURN(migration_compare_rows(m, true));
     TRY_RETURN(GENERATE(m->primary, "add_triggers"));
     TRY_RETURN(try_fence(m->primary));
+    TRY_RETURN(schedules_note_stopped(m));
     TRY_RETURN(migration_complete_unstreamed(m));
     TRY_RETURN(migration_refresh_views(m));
     TRY_RETURN(migration_copy_sequences(m));
@@ -133,6 +134,8 @@ static status check_unchanged(struct migration *m)
 static status fence_and_drain(struct migration *m)
 {
     TRY_RETURN(RUN(m->primary, "fence"));
+    TRY_RETURN(RUN(m->primary, "current_time"));
+    m->fenced_at = side_copy_cell(m->primary, 0);
     TRY_RETURN(status_wrap(await_writers(m->primary), "open transactions did not end"));
     TRY_RETURN(RUN(m->primary, "mark"));
     const char *mark = side_copy_cell(m->primary, 0);

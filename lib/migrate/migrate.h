@@ -34,16 +34,17 @@ struct migration {
     cJSON                *report;
     uint64_t              deadline_us; /* by now_us(); UINT64_MAX: none */
     uint64_t              pause_max_us;
-    const char           *switch_command;   /* runs when the primary has changed; may be NULL */
-    const char           *pg_dump;          /* the program; NULL: search for it; "none" */
-    bool                  is_one_way;       /* a cutover creates no stream back */
-    bool                  separates_schema; /* a new replica does not follow the schema by itself */
-    bool         skips_sample; /* a cutover compares no rows, and sync only altered tables */
-    bool         is_dry_run;   /* sync changes nothing */
-    bool         is_forced;    /* promote accepts all losses and differences */
-    const cJSON *accepted;     /* an array of the names of differences; may be NULL */
-    const cJSON *excluded;     /* an array of names such as "schema auth"; may be NULL */
-    const char  *lost_url;     /* for promote: of the other side; may be NULL */
+    const char  *fenced_at; /* the primary's time at this command's fence; NULL: there was none */
+    const char  *switch_command;   /* runs when the primary has changed; may be NULL */
+    const char  *pg_dump;          /* the program; NULL: search for it; "none" */
+    bool         is_one_way;       /* a cutover creates no stream back */
+    bool         separates_schema; /* a new replica does not follow the schema by itself */
+    bool         skips_sample;     /* a cutover compares no rows, and sync only altered tables */
+    bool         is_dry_run;       /* sync changes nothing */
+    bool         is_forced;        /* promote accepts all losses and differences */
+    const cJSON *accepted;         /* an array of the names of differences; may be NULL */
+    const cJSON *excluded;         /* an array of names such as "schema auth"; may be NULL */
+    const char  *lost_url;         /* for promote: of the other side; may be NULL */
     uint64_t (*now_us)(void);
     bool (*is_interrupted)(void);
     bool has_errors;       /* output: a finding is an error */

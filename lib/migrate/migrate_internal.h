@@ -342,7 +342,9 @@ status migration_complete_unstreamed(struct migration *m) MUST_CHECK;
 status schedules_check(struct migration *m) MUST_CHECK;
 /* Replace the replica's jobs by the primary's. */
 status schedules_copy(struct migration *m) MUST_CHECK;
-/* After a change of the primary: stop all at the replica, and start them at the primary. */
+/* Before a change of the primary. */
+status schedules_note_stopped(struct migration *m) MUST_CHECK;
+/* After it: stop all at the replica, and start the others at the primary, as of the fence. */
 status schedules_hand_over(struct migration *m) MUST_CHECK;
 /* After a promotion. It cannot tell which other database is the lost primary. */
 status schedules_start_own(struct migration_side *s) MUST_CHECK;

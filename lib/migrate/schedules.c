@@ -68,23 +68,54 @@ status schedules_copy(struct migration *m)
                        "could not copy the jobs of pg_cron");
 }
 
+static status has_schedules(struct migration_side *s, bool *out)
+{
+    TRY_RETURN(RUN(s, "has_schedules"));
+    *out = s->is_linera && side_is_true(s, 0);
+    return STATUS_OK;
+}
+
+/* Both sides store it, because a cutover may be killed, or come back from PostgreSQL. */
+status schedules_note_stopped(struct migration *m)
+{
+    bool has;
+
+    TRY_RETURN(has_schedules(m->primary, &has));
+    if (!has)
+        return STATUS_OK;
+    TRY_RETURN(RUN(m->primary, "stopped_schedules"));
+    const char *statements = side_copy_cell(m->primary, 0);
+
+    TRY_RETURN(side_set_in_state(m->primary, "stopped_schedules", statements));
+    return side_set_in_state(m->replica, "stopped_schedules", statements);
+}
+
 status schedules_hand_over(struct migration *m)
 {
-    if (m->replica->is_linera)
-        TRY_RETURN(GENERATE(m->replica, "set_schedules", "stop"));
-    if (!m->primary->is_linera)
+    bool has;
+
+    TRY_RETURN(has_schedules(m->replica, &has));
+    if (has)
+        TRY_RETURN(RUN(m->replica, "stop_schedules"));
+    TRY_RETURN(has_schedules(m->primary, &has));
+    if (!has)
         return STATUS_OK;
     TRY_RETURN(RUN(m->primary, "has_jobs"));
     if (m->follows_schema && side_is_true(m->primary, 0))
         TRY_RETURN(RUN(m->primary, "rename_in_jobs", PQdb(m->replica->conn)));
-    return GENERATE(m->primary, "set_schedules", "start");
+    TRY_RETURN(RUN(m->primary, "from_state", "stopped_schedules"));
+    return GENERATE(m->primary, "start_schedules", m->fenced_at != NULL ? m->fenced_at : "",
+                    side_copy_cell(m->primary, 0));
 }
 
 status schedules_start_own(struct migration_side *s)
 {
-    if (!s->is_linera)
+    bool has;
+
+    TRY_RETURN(has_schedules(s, &has));
+    if (!has)
         return STATUS_OK;
-    TRY_RETURN(GENERATE(s, "start_own_schedules"));
+    TRY_RETURN(RUN(s, "start_own_schedules"));
     TRY_RETURN(RUN(s, "has_jobs"));
     return side_is_true(s, 0) ? side_print_warnings(s, STEP("stopped_jobs")) : STATUS_OK;
 }

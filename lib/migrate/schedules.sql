@@ -38,11 +38,24 @@ SELECT to_regclass('cron.job') IS NOT NULL
 --@ rename_in_jobs: given the former primary's database. A standby has the primary's rows.
 UPDATE cron.job SET database = current_database() WHERE database = {1} AND database <> current_database()
 
---@ set_schedules: a generator, given "start" or "stop". Older versions have none.
-SELECT format('SELECT linera_%s_schedules(%s)', {1}, CASE {1} WHEN 'start' THEN 'true' END) WHERE to_regproc('linera_stop_schedules') IS NOT NULL
+--@ has_schedules: older versions have none
+SELECT to_regproc('linera_stop_schedules') IS NOT NULL
 
---@ start_own_schedules: likewise
-SELECT 'SELECT linera_start_schedules()' WHERE to_regproc('linera_stop_schedules') IS NOT NULL
+--@ stopped_schedules: statements that stop the same ones at the other side
+SELECT string_agg(format('SELECT linera_stop_schedules(to_regclass(%L), %L) WHERE to_regclass(%1$L) IS NOT NULL; ', table_oid::regclass, jobid), '')
+FROM linera_catalog.schedules WHERE state = 'stopped'
+
+--@ stop_schedules:
+SELECT linera_stop_schedules()
+
+--@ start_schedules: a generator, given when the former primary was fenced, and its stopped_schedules
+SELECT format('SELECT linera_start_schedules(true, %L); %s', nullif({1}, ''), {2})
+
+--@ start_own_schedules:
+SELECT linera_start_schedules()
+
+--@ current_time:
+SELECT clock_timestamp()
 
 --@ stopped_jobs: warnings
 SELECT format('job %s is not started, because it runs in database %I; if this database replaces that one, change the job with cron.alter_job(), '

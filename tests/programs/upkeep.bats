@@ -131,3 +131,22 @@ alter materialized view sums set (refresh_interval = '1 second') ;; delete from 
 END
     await_answer 'select count(*) from sums' 1
 }
+
+@test "a job stays with its database, and a copy that recovers rows has no expiry" {
+    start_node
+    q 'create role ann login createdb'
+    q 'create database shop owner ann'
+    PGDATABASE=shop PGUSER=ann q "create extension pg_cron; create table ticks (); select cron.schedule('1 second', 'insert into ticks default values');
+        create table t (at timestamptz primary key) with (expire_column = at); select linera_stop_schedules()"
+    linera-dump sql shop | linera-dump restore -d postgres
+    answers <<'END'
+select 'cron.unschedule(bigint)'::regprocedure, 'cron.alter_job'::regproc ;; set search_path = cron ;; select 'cron.alter_job'::regproc => cron.unschedule(bigint)|cron.alter_job alter_job
+restore table t to system time '-1ms' as t2 ;; drop table t ;; undrop table t as t3 ;; select count(reloptions) from pg_class where relname in ('t2', 't3') => 0
+END
+    PGDATABASE=shop q "select linera_start_schedules(); select cron.alter_job(1, '0 0 30 2 *')"
+    until_true 60 q 'alter database shop rename to old'
+    q 'create database shop owner ann'
+    export PGDATABASE=old
+    q "select cron.alter_job(1, '1 second')"
+    await_runs 1 1
+}

@@ -177,7 +177,7 @@ bool doctor_has_stopped_schedules(const struct facts *s, struct finding *out)
     if (s->stopped_schedules == NULL)
         return false;
     out->what = arena_printf(s->a, "nobody has started %s", s->stopped_schedules);
-    out->advice = "unless that database is a copy for inspection, run there: " COMMAND(
+    out->advice = "unless that database is a copy or a replica, run there: " COMMAND(
         "SELECT linera_start_schedules()");
     return true;
 }

@@ -258,6 +258,23 @@ static bool takes(const struct function *f, const uint32_t *types, size_t count)
     return types == NULL || inputs == count;
 }
 
+/* That of the function's extension; NULL: it is in pg_catalog. */
+static const struct schema_desc *extension_schema(const struct sql_context *c,
+                                                  const struct function    *f)
+{
+    uint32_t oid = c != NULL && c->catalog != NULL ? catalog_builtin_schema(c->catalog, f->oid) : 0;
+
+    return oid != 0 && oid != OID_SCHEMA_PG_CATALOG ? catalog_peek_schema(c->catalog, oid) : NULL;
+}
+
+static bool is_in_schema(const struct sql_context *c, const struct function *f, const char *schema)
+{
+    const struct schema_desc *own = extension_schema(c, f);
+
+    return schema == NULL || strcmp(schema, "pg_catalog") == 0 ||
+           (own != NULL && strcmp(schema, own->name) == 0);
+}
+
 /* *found is the number of matches for the name and types. *oid is the first on the search path. */
 static status find_functions(struct sql_context *c, struct arena *a, slice text,
                              const uint32_t *types, size_t type_count, uint32_t *oid, size_t *found)
@@ -276,8 +293,9 @@ static status find_functions(struct sql_context *c, struct arena *a, slice text,
         TRY_RETURN(
             catalog_find_routines(c->catalog, a, schema, name.parts[name.count - 1], &routines));
     *found = 0;
-    for (size_t i = 0; i < count && (schema == NULL || strcmp(schema, "pg_catalog") == 0); i++)
-        if (!builtin[i]->is_recent && takes(builtin[i], types, type_count) && (*found)++ == 0)
+    for (size_t i = 0; i < count; i++)
+        if (!builtin[i]->is_recent && is_in_schema(c, builtin[i], schema) &&
+            takes(builtin[i], types, type_count) && (*found)++ == 0)
             *oid = builtin[i]->oid;
     for (size_t i = 0; i < routines.count; i++) {
         const struct named_desc *n = routines.items[i].named;
@@ -288,10 +306,11 @@ static status find_functions(struct sql_context *c, struct arena *a, slice text,
         *oid = n->oid;
         ++*found;
     }
-    if (*found > 0 || (schema != NULL && strcmp(schema, "pg_catalog") != 0))
+    if (*found > 0)
         return STATUS_OK;
     for (size_t i = 0; i < count; i++) /* only recent ones can match */
-        if (takes(builtin[i], types, type_count) && (*found)++ == 0)
+        if (is_in_schema(c, builtin[i], schema) && takes(builtin[i], types, type_count) &&
+            (*found)++ == 0)
             *oid = builtin[i]->oid;
     return STATUS_OK;
 }
@@ -481,9 +500,16 @@ static bool output_function(const struct sql_context *c, uint32_t oid, bool with
 
     if (f == NULL)
         return false;
-    /* Qualify the name if it would not resolve to this function otherwise. */
-    if (may_be_hidden(c, f) || (!with_types && count_builtins(f->name, f->is_recent) > 1))
-        buf_append_cstr(out, "pg_catalog.");
+    /* Qualify the name if it would not resolve to this function otherwise. Stored text must stay
+     * valid when an extension moves. */
+    const struct schema_desc *own =
+        c != NULL && !c->settings.is_for_storage ? extension_schema(c, f) : NULL;
+
+    if (may_be_hidden(c, f) || (!with_types && count_builtins(f->name, f->is_recent) > 1) ||
+        (own != NULL && !catalog_relation_is_visible(c->catalog, own->oid, f->name))) {
+        quote_identifier_for(c, slice_cstr(own != NULL ? own->name : "pg_catalog"), out);
+        buf_put_u8(out, '.');
+    }
     quote_identifier_for(c, slice_cstr(f->name), out);
     if (!with_types)
         return true;

@@ -7,10 +7,21 @@
 #include "sql/types/datetime/timezone.h"
 #include "sql/types/text/keywords.h"
 
+static const char *const upkeep_options[] = {EXPIRE_COLUMN, EXPIRE_AFTER, EXPIRE_TIME_ZONE,
+                                             REFRESH_INTERVAL};
+
 bool is_upkeep_option(const char *name)
 {
-    return ddl_equal(name, EXPIRE_COLUMN) || ddl_equal(name, EXPIRE_AFTER) ||
-           ddl_equal(name, EXPIRE_TIME_ZONE) || ddl_equal(name, REFRESH_INTERVAL);
+    for (size_t i = 0; i < ARRAY_LEN(upkeep_options); i++)
+        if (ddl_equal(name, upkeep_options[i]))
+            return true;
+    return false;
+}
+
+void upkeep_remove_options(struct arena *a, struct table_desc *t)
+{
+    for (size_t i = 0; i < ARRAY_LEN(upkeep_options); i++)
+        relation_put_option(&(struct ddl){.a = a}, t, upkeep_options[i], NULL);
 }
 
 status expiry_find_column(const struct table_desc *t, const struct column_desc **out)

@@ -12,6 +12,9 @@ status MAY_YIELD upkeep_follow_options(const struct ddl *d, struct table_desc *t
 status MAY_YIELD upkeep_follow_column(const struct ddl *d, struct table_desc *t, const char *from,
                                       const char *to) MUST_CHECK;
 
+/* For a copy that is made to recover rows, which must not expire there. */
+void upkeep_remove_options(struct arena *a, struct table_desc *t);
+
 /* The value of an option that is an interval; 0: it is not set. A month has 30 days. */
 uint64_t upkeep_interval_us(const struct table_desc *t, const char *name);
 

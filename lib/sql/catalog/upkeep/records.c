@@ -70,7 +70,7 @@ status schedule_start(struct txn *t, struct arena *a, started_schedule s)
 
     TRY_RETURN(hlc_now(txn_system_clock(txn_system_of(t)), &now));
     s.base = (ProtobufCMessage)PROTOBUF_C_MESSAGE_INIT(&linera__upkeep__schedule__descriptor);
-    s.since_us = hlc_wall_us(now);
+    s.since_us = s.since_us != 0 ? MIN(s.since_us, hlc_wall_us(now)) : hlc_wall_us(now);
     return upkeep_put(t, a, UPKEEP_SCHEDULE, upkeep_id_of(&s), &s);
 }
 

@@ -2,6 +2,7 @@
  * keys. */
 #include "sql/ddl/history/undo.h"
 #include "sql/ddl/hierarchy/hierarchy.h"
+#include "sql/ddl/upkeep.h"
 
 /* ---- names ---- */
 
@@ -232,8 +233,9 @@ status foreign_key_verify(const struct ddl *d, uint32_t child, uint32_t key)
     return k->validated ? verify_constraint(d, t, k, NULL) : STATUS_OK;
 }
 
-void table_isolate(struct table_desc *t)
+void table_isolate(struct arena *a, struct table_desc *t)
 {
+    upkeep_remove_options(a, t);
     t->trigger_count = t->rule_count = 0;
     rights_reset(t, t->owner_oid);
 }

@@ -626,9 +626,10 @@ static status add_table(struct copying *c, const struct restore_member *m)
     t->storage_id = m->then->storage_id; /* the copier may read the old rows again */
     t->hierarchy = m->then->hierarchy;
     TRY_RETURN(hierarchy_keep(d, t, old_member, r));
-    rights_reset(t, now->owner_oid);
+    t->owner_oid = now->owner_oid;
+    table_isolate(d->a, t);
     t->schema_oid = r->plan->schema_oid;
-    t->inbound_count = t->rule_count = t->trigger_count = t->of_type = 0;
+    t->inbound_count = t->of_type = 0;
     t->name = m->then->name;
     TRY_RETURN(claim_for_copy(c, t));
     if (!policies_fit(m->then, now)) {

@@ -104,7 +104,7 @@ status MAY_YIELD claim_index_names(const struct ddl *d, struct table_desc *t,
 const char      *part_name_for_copy(struct arena *a, const char *table, const char *copy,
                                     const char *name);
 /* Remove the triggers, rules and grants of a relation that is recovered as a copy. */
-void             table_isolate(struct table_desc *t);
+void             table_isolate(struct arena *a, struct table_desc *t);
 /* Update the stored SQL of a table that has been put, and that still refers to itself as
  * `old_name`. */
 status MAY_YIELD table_follow_name(const struct ddl *d, uint32_t oid, const char *old_name)

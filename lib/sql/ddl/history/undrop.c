@@ -191,7 +191,7 @@ static void isolate(const struct undrop *u, struct revival *r)
         return;
     struct table_desc *t = table_desc_copy(u->d->a, r->was.table, 0);
 
-    table_isolate(t);
+    table_isolate(u->d->a, t);
     r->was.table = t;
 }
 

@@ -515,7 +515,7 @@ static void isolate(struct catalog_restore *r, struct item *it)
 {
     struct table_desc *t = table_desc_copy(r->a, it->old.table, 0);
 
-    table_isolate(t);
+    table_isolate(r->a, t);
     it->old.table = t;
 }
 

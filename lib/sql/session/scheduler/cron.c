@@ -150,6 +150,16 @@ status cron_log_end(struct sql_context *c, uint64_t id, uint32_t process_id, boo
         HISTORY_KEPT);
 }
 
+/* 0: there is none. */
+static status find_database(struct sql_context *c, const char *name, uint32_t *oid)
+{
+    const struct database_desc *found;
+
+    TRY_RETURN(catalog_database_by_name(c->catalog, name, &found));
+    *oid = found != NULL && !catalog_hides_database(c->catalog, found->oid) ? found->oid : 0;
+    return STATUS_OK;
+}
+
 status cron_list_own(struct sql_context *c, struct arena *a, bool in_others, started_schedule **out,
                      size_t *count)
 {
@@ -164,11 +174,13 @@ status cron_list_own(struct sql_context *c, struct arena *a, bool in_others, sta
     *count = 0;
     for (size_t i = 0; i < rows.count; i += 3) {
         const struct role_desc *role;
+        uint32_t                target;
 
+        TRY_RETURN(find_database(c, rows.items[i + 2], &target));
         TRY_RETURN(catalog_role_by_name(c->catalog, rows.items[i + 1], &role));
         if (role == NULL || !access_may_become(c->catalog, c->user_oid, role->oid))
             continue;
-        if (!in_others && strcmp(rows.items[i + 2], c->database) != 0)
+        if (!in_others && target != c->database_oid)
             c->notice(
                 c, "WARNING",
                 status_hint(
@@ -179,7 +191,8 @@ status cron_list_own(struct sql_context *c, struct arena *a, bool in_others, sta
             (*out)[(*count)++] = (started_schedule){.relation = table,
                                                     .job = strtoull(rows.items[i], NULL, 10),
                                                     .database = c->database_oid,
-                                                    .role = role->oid};
+                                                    .role = role->oid,
+                                                    .target = target};
     }
     return STATUS_OK;
 }
@@ -204,11 +217,11 @@ static status check_schedule(struct sql_context *c, const char *schedule)
     return schedule != NULL ? timetable_parse(c->time_zones, schedule, &unused) : STATUS_OK;
 }
 
+/* Sets the role and the target of `s`. */
 static status check_login(struct sql_context *c, const char *user, const char *database,
-                          uint32_t *oid)
+                          started_schedule *s)
 {
-    const struct role_desc     *role;
-    const struct database_desc *found;
+    const struct role_desc *role;
 
     TRY_RETURN(catalog_role_by_name(c->catalog, user, &role));
     if (role == NULL)
@@ -216,11 +229,11 @@ static status check_login(struct sql_context *c, const char *user, const char *d
     if (!role->can_login)
         return status_new(ST_INSUFFICIENT_PRIVILEGE, "role \"%s\" is not permitted to log in",
                           user);
-    *oid = role->oid;
-    TRY_RETURN(catalog_database_by_name(c->catalog, database, &found));
-    if (found == NULL || catalog_hides_database(c->catalog, found->oid))
+    s->role = role->oid;
+    TRY_RETURN(find_database(c, database, &s->target));
+    if (s->target == 0)
         return status_new(ST_UNDEFINED_DATABASE, "database \"%s\" does not exist", database);
-    if (access_has(c->catalog, *oid, ACL_ON_DATABASE, found->oid, ACL_CONNECT))
+    if (access_has(c->catalog, s->role, ACL_ON_DATABASE, s->target, ACL_CONNECT))
         return STATUS_OK;
     return status_new(ST_INSUFFICIENT_PRIVILEGE, "role \"%s\" may not connect to database \"%s\"",
                       user, database);
@@ -274,7 +287,7 @@ static status add_job(struct fn_call *call, const char *const job[PARAMS_MAX], d
         return status_new(ST_UNDEFINED_TABLE, "relation \"cron.job\" does not exist");
     TRY_RETURN(check_schedule(c, job[SCHEDULE]));
     TRY_RETURN(check_user(c, user));
-    TRY_RETURN(check_login(c, user, job[DATABASE], &s.role));
+    TRY_RETURN(check_login(c, user, job[DATABASE], &s));
     TRY_RETURN(
         RUN(c, &row,
             "INSERT INTO cron.job AS j (jobname, schedule, command, database, username, active) "
@@ -285,7 +298,9 @@ static status add_job(struct fn_call *call, const char *const job[PARAMS_MAX], d
     out->i = strtoll(row.items[0], NULL, 10);
     s.job = (uint64_t)out->i;
     TRY_RETURN(upkeep_get(c->txn, call->arena, UPKEEP_SCHEDULE, upkeep_id_of(&s), &started));
-    return started->role == s.role ? STATUS_OK : schedule_start(c->txn, call->arena, s);
+    return started->role == s.role && started->target == s.target
+               ? STATUS_OK
+               : schedule_start(c->txn, call->arena, s);
 }
 
 FN(cron_schedule)
@@ -309,7 +324,6 @@ FN(cron_alter_job)
     struct sql_context *c = call->context;
     struct cells        none = {.a = call->arena};
     const char         *job[JOB_FIELDS];
-    uint32_t            role;
 
     if (nulls[ID] || memchr(nulls + SCHEDULE, false, IS_ACTIVE) == NULL)
         return status_new(ST_INVALID_PARAMETER_VALUE, "cron.alter_job() needs a job and a change");
@@ -318,7 +332,8 @@ FN(cron_alter_job)
     TRY_RETURN(read_own_job(call, (uint64_t)args[ID].i, job));
     if (!nulls[USER] || !nulls[DATABASE])
         TRY_RETURN(check_login(c, nulls[USER] ? job[JOB_USER] : ARG(USER),
-                               nulls[DATABASE] ? job[JOB_DATABASE] : ARG(DATABASE), &role));
+                               nulls[DATABASE] ? job[JOB_DATABASE] : ARG(DATABASE),
+                               &(started_schedule){0}));
     out->s = SLICE_EMPTY;
     return RUN(
         c, &none,
@@ -348,34 +363,48 @@ FN(cron_unschedule)
     return RUN(c, &row, "DELETE FROM cron.job WHERE jobid = $1::bigint", number(call->arena, id));
 }
 
+enum { ID_COLUMN, DATABASE_COLUMN = 5, USER_COLUMN, FIRST_COLUMNS };
+
+static status read_first_columns(slice record, datum values[FIRST_COLUMNS])
+{
+    const struct type *type;
+    struct record_view row;
+    bool               is_null;
+
+    TRY_RETURN(record_open(record, &row));
+    for (size_t i = 0; i < FIRST_COLUMNS; i++)
+        if (!record_next(&row, &type, &values[i], &is_null) || is_null)
+            return status_new(ST_WRONG_STATE, "the columns of cron.job have been changed");
+    return STATUS_OK;
+}
+
 /* The trigger of cron.job, so that a superuser can change its rows directly too. An inserted row
- * starts nothing, because a restore inserts rows. */
+ * starts nothing, because a restore inserts rows. An unchanged name keeps its meaning. */
 FN(cron_job_changed)
 {
-    enum { USER_COLUMN = 6 };
     struct sql_context        *c = call->context;
     const struct trigger_call *g = c->trigger;
-    const struct type         *type;
     const struct role_desc    *role;
-    struct record_view         row;
     started_schedule          *s;
-    datum                      values[USER_COLUMN + 1];
-    bool                       is_null;
+    datum                      old[FIRST_COLUMNS], now[FIRST_COLUMNS];
 
     if (g == NULL || g->table->oid != job_table(c) || g->old_row.size == 0)
         return status_new(ST_TRIGGER_PROTOCOL, "this function is the trigger of cron.job");
     *null = true;
-    TRY_RETURN(record_open(g->new_row.size > 0 ? g->new_row : g->old_row, &row));
-    for (size_t i = 0; i <= USER_COLUMN; i++)
-        if (!record_next(&row, &type, &values[i], &is_null) || is_null)
-            return status_new(ST_WRONG_STATE, "the columns of cron.job have been changed");
-    struct upkeep_id id = {g->table->oid, (uint64_t)values[0].i};
+    TRY_RETURN(read_first_columns(g->old_row, old));
+    struct upkeep_id id = {g->table->oid, (uint64_t)old[ID_COLUMN].i};
 
     if (g->new_row.size == 0)
         return schedule_stop(c->txn, call->arena, id);
+    TRY_RETURN(read_first_columns(g->new_row, now));
     TRY_RETURN(upkeep_get(c->txn, call->arena, UPKEEP_SCHEDULE, id, &s));
-    TRY_RETURN(
-        catalog_role_by_name(c->catalog, arena_cstr(call->arena, values[USER_COLUMN].s), &role));
-    s->role = role != NULL ? role->oid : 0;
+    if (!slice_eq(old[DATABASE_COLUMN].s, now[DATABASE_COLUMN].s))
+        TRY_RETURN(find_database(c, arena_cstr(call->arena, now[DATABASE_COLUMN].s), &s->target));
+    if (!slice_eq(old[USER_COLUMN].s, now[USER_COLUMN].s)) {
+        TRY_RETURN(
+            catalog_role_by_name(c->catalog, arena_cstr(call->arena, now[USER_COLUMN].s), &role));
+        s->role = role != NULL ? role->oid : 0;
+    }
+    s->since_us = 0;
     return s->relation != 0 ? schedule_start(c->txn, call->arena, *s) : STATUS_OK;
 }

@@ -28,7 +28,7 @@ enum {
     ERROR_LENGTH_MAX = 1000,
 };
 
-#define LOST_MESSAGE "the node that ran the command was lost"
+#define LOST_MESSAGE "the command was interrupted, because its session or its node has ended"
 
 /* ---- what to run ---- */
 
@@ -40,14 +40,19 @@ static status describe_job(struct sql_context *c, struct scheduled_run *r,
     TRY_RETURN(cron_read_job(c, r->a, r->id, job, exists));
     if (!*exists)
         return STATUS_OK;
+    const struct database_desc *target = catalog_peek_database(c->catalog, s->target);
+
     r->kind = RUN_JOB;
     r->role_oid = s->role;
     r->role = job[JOB_USER];
-    r->database = job[JOB_DATABASE];
+    r->database = target != NULL ? arena_strdup(r->a, target->name) : job[JOB_DATABASE];
     r->command = job[JOB_IS_ACTIVE][0] == 't' ? job[JOB_COMMAND] : NULL;
     r->obstacle = timetable_parse(c->time_zones, job[JOB_SCHEDULE], &r->timetable);
     if (!st_ok(r->obstacle)) /* a superuser has edited it */
         r->timetable = (struct timetable){.interval_us = CATCH_UP_US};
+    else if (target == NULL)
+        r->obstacle = status_new(ST_UNDEFINED_DATABASE,
+                                 "the job's database \"%s\" has been dropped", r->database);
     else if (job[JOB_IS_LOCAL][0] != 't')
         r->obstacle =
             status_new(ST_FEATURE_NOT_SUPPORTED, "jobs for another nodename are not supported");
