@@ -324,9 +324,9 @@ jobs_move() {
 
 @test "a standby has its primary's jobs and expiry, and runs them after a cutover" {
     linera_shop
-    at "$SOURCE" "create extension pg_cron; select cron.schedule('@yearly', 'select 1'); create table e (at date primary key) with (expire_column = at)"
+    at "$SOURCE" "create extension pg_cron; select cron.schedule('@yearly', 'select 1'); create table e (at date primary key) with (expire_column = at, expire_after = '0')"
     migrate start
-    at "$SOURCE" "select cron.schedule('1 second', 'insert into log values (2)'); create table f (at date primary key) with (expire_column = at)"
+    at "$SOURCE" "select cron.schedule('1 second', 'insert into log values (2)'); create table f (at date primary key) with (expire_column = at, expire_after = '0')"
     until_true 60 answers "$TARGET" 'select count(*) > 2 from log' t
     answers "$TARGET" 'select count(*), min(state), max(state) from linera_catalog.schedules' '4|stopped|stopped'
     at "$SOURCE" "select linera_stop_schedules('e')"

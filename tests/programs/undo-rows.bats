@@ -41,12 +41,14 @@ END
     q "create role ann; create table t (k int primary key, owner name, old int, n int); insert into t values (1, 'ann', 1, 1), (2, 'bob', 2, 2);
         alter table t enable row level security; create policy p on t using (owner = current_user); grant select on t to ann"
     T=$(now)
-    q "delete from t; alter table t drop old, alter n type bigint, add extra text default 'new'; alter table t rename n to m; create table later (k int primary key)"
+    q "delete from t; alter table t drop old, add extra text default 'new'; alter table t rename n to m; create table later (k int primary key)"
     answers <<END
 set role ann ;; restore table t to system time $T where true => 42501
 grant insert, update, delete on t to ann ;; set role ann ;; restore table t to system time $T where true ;; reset role ;; table t => 1|ann|1|new
 alter table t add check (m < 2) ;; restore table t to system time $T where true => 23514
 restore table later to system time $T where true => 42P01
+begin ;; alter table t alter m type numeric using m / 100.0 ;; restore table t to system time $T where true => 0A000
+begin ;; alter table t rename extra to n ;; restore table t to system time $T where n is null => 0A000
 END
     /usr/bin/python3 - "$T" <<'END'
 import psycopg, sys
@@ -79,6 +81,34 @@ restore table whole to system time $T where true => 0A000
 set datestyle = sql ;; set timezone = 'Asia/Kolkata' ;; set client_min_messages = error ;; restore table homes to system time $T where true =>
 select (p).at = '2020-01-01 00:00Z', encode(lo_get(photo), 'escape') from homes => t|old
 alter type place drop attribute street, add attribute zip text ;; restore table homes to system time $T where true => 55000
+END
+}
+
+@test "RESTORE TABLE ... WHERE sees the writes for which it waits, and two of them restore a row once" {
+    start_node
+    q "create table t (k int primary key, tenant int); insert into t values (1, 1); create table keyless as table t"
+    T=$(now)
+    q 'insert into t values (3, 1); delete from keyless'
+    /usr/bin/python3 - "$T" <<'END'
+import contextlib, psycopg, sys, threading, time
+def restore(c, table):
+    with contextlib.suppress(psycopg.errors.SerializationFailure):
+        c.execute(f"restore table {table} to system time {sys.argv[1]} where tenant = 1" if table else "commit")
+with psycopg.connect("") as a, psycopg.connect("") as b, psycopg.connect("", autocommit=True) as c:
+    a.execute("update t set tenant = 2 where k = 3; delete from t where k = 1")
+    b.execute("set transaction isolation level read committed")
+    waiter = threading.Thread(target=restore, args=(b, "t"))
+    waiter.start()
+    while waiter.is_alive() and not c.execute("select 1 from pg_locks where not granted").fetchone():
+        time.sleep(0.01)
+    a.commit()
+    waiter.join()
+    b.commit()
+    assert c.execute("table t order by 1").fetchall() == [(1, 1), (3, 2)]
+    for table in "keyless", None:
+        restore(a, table)
+        restore(b, table)
+    assert c.execute("table keyless").fetchall() == [(1, 1)]
 END
 }
 

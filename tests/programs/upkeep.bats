@@ -87,9 +87,9 @@ END
         insert into t values (0, now() - interval '23 hours'), (-1, null), (-2, 'infinity'), (-3, '-infinity');
         insert into child select k from t; create index on child (k); insert into keeper values (2)"
     answers <<'END'
-alter table t set (expire_after = '1 day') ;; alter table t set (expire_column = k) ;; alter table t set (expire_column = nope) => 22023 42804 42703
+alter table t set (expire_after = '1 day') ;; alter table t set (expire_column = k, expire_after = '0') ;; alter table t set (expire_column = nope, expire_after = '0') => 22023 42804 42703
 alter table t set (expire_column = made, expire_after = '30') ;; alter table t set (expire_column = made, expire_after = '-1 day') => 22023 22023
-alter table t set (refresh_interval = '1 day') ;; create temp table x (a date) with (expire_column = a) => 22023 0A000
+alter table t set (refresh_interval = '1 day') ;; create temp table x (a date) with (expire_column = a, expire_after = '0') => 22023 0A000
 alter table t set (expire_column = made, expire_after = '1 day') ;; alter table t rename made to created =>
 END
     await_answer 'select sqlstate from linera_catalog.schedules' 55000
@@ -100,12 +100,13 @@ select k from t order by 1 ;; select count(*) from child => -2 -1 0 2 4
 alter table t drop created ;; select reloptions is null from pg_class where oid = 't'::regclass ;; table linera_catalog.schedules => t
 END
     q "create table parts (day date, v text) partition by range (day); create table part partition of parts default; create index on parts (day);
-        insert into parts values (current_date - 2, 'old'), (current_date + 2, 'new'); alter table parts set (expire_column = day)"
+        insert into parts values (current_date - 2, 'old'), (current_date + 2, 'new'); alter table parts set (expire_column = day, expire_after = '0')"
     await_answer 'select v from parts' new
-    q "set timezone = 'America/Los_Angeles'; create table here (at timestamp primary key, v text) with (expire_column = at);
+    q "set timezone = 'America/Los_Angeles'; create table here (at timestamp primary key, v text) with (expire_column = at, expire_after = '0');
         insert into here values (localtimestamp - interval '1 hour', 'old'), (localtimestamp + interval '2 hours', 'new')"
     await_answer 'select v from here' new
-    answers <<<"alter table here set (expire_time_zone = 'Mars') ;; alter table here reset (expire_column) ;; select reloptions is null from pg_class where relname = 'here' => 22023 t"
+    answers <<<"alter table here set (expire_time_zone = 'Mars') ;; alter table here reset (expire_after) => 22023 22023"
+    answers <<<"alter table here reset (expire_column, expire_after) ;; select reloptions is null from pg_class where relname = 'here' => t"
 }
 
 @test "a view is refreshed from the changes, at an interval, or in full with a reason" {
@@ -137,7 +138,7 @@ END
     q 'create role ann login createdb'
     q 'create database shop owner ann'
     PGDATABASE=shop PGUSER=ann q "create extension pg_cron; create table ticks (); select cron.schedule('1 second', 'insert into ticks default values');
-        create table t (at timestamptz primary key) with (expire_column = at); select linera_stop_schedules()"
+        create table t (at timestamptz primary key) with (expire_column = at, expire_after = '0'); select linera_stop_schedules()"
     linera-dump sql shop | linera-dump restore -d postgres
     answers <<'END'
 select 'cron.unschedule(bigint)'::regprocedure, 'cron.alter_job'::regproc ;; set search_path = cron ;; select 'cron.alter_job'::regproc => cron.unschedule(bigint)|cron.alter_job alter_job

@@ -90,9 +90,11 @@ static status check_options(const struct table_desc *t)
     if (is_view ? expires : view_option(t, REFRESH_INTERVAL) != NULL)
         return status_new(ST_INVALID_PARAMETER_VALUE, "a %s cannot have the parameter \"%s\"",
                           relation_noun(t), is_view ? EXPIRE_COLUMN : REFRESH_INTERVAL);
-    if (!expires && view_option(t, EXPIRE_AFTER) != NULL)
-        return status_new(ST_INVALID_PARAMETER_VALUE,
-                          "parameter \"" EXPIRE_AFTER "\" requires \"" EXPIRE_COLUMN "\"");
+    if (expires != (view_option(t, EXPIRE_AFTER) != NULL))
+        return status_hint(
+            status_new(ST_INVALID_PARAMETER_VALUE,
+                       "set or reset \"" EXPIRE_COLUMN "\" and \"" EXPIRE_AFTER "\" together"),
+            "If the column has the time of expiry itself, set " EXPIRE_AFTER " = '0'.");
     if (expires && t->is_temporary)
         return ddl_unsupported("the rows of a temporary table cannot expire");
     TRY_RETURN(check_interval(t, EXPIRE_AFTER, 0));

@@ -35,7 +35,7 @@ struct restored {
     slice                    condition;
     struct shared_column    *columns;
     size_t                   column_count;
-    bool                     has_policies;
+    bool                     has_key, has_policies;
     struct row_spool        *matching, *old; /* keys that match now; rows as they were */
 };
 
@@ -122,15 +122,6 @@ static bool has_column(const struct table_desc *t, int16_t number)
     return (size_t)number <= t->column_count && !t->columns[number - 1].dropped;
 }
 
-/* Whether built-in operators can compare their values. */
-static bool are_comparable(uint32_t x, uint32_t y)
-{
-    const struct type *a = type_base(type_by_oid(x)), *b = type_base(type_by_oid(y));
-
-    return a == b || (a->oid < OID_FIRST_USER_TYPE && b->oid < OID_FIRST_USER_TYPE &&
-                      a->category == b->category);
-}
-
 /* Whether the index identifies rows, and did so at that time. */
 static bool is_key_since(const struct index_desc *x, const struct table_desc *now,
                          const struct table_desc *then)
@@ -138,8 +129,7 @@ static bool is_key_since(const struct index_desc *x, const struct table_desc *no
     for (size_t i = 0; i < x->part_count; i++) {
         int16_t number = x->parts[i].column;
 
-        if (number == 0 || !has_column(then, number) || !now->columns[number - 1].not_null ||
-            !are_comparable(now->columns[number - 1].type, then->columns[number - 1].type))
+        if (number == 0 || !has_column(then, number) || !now->columns[number - 1].not_null)
             return false;
     }
     return index_is_unique_key(x) && x->state == INDEX_PUBLIC && x->predicate_text == NULL &&
@@ -200,6 +190,31 @@ static status check_members(const struct catalog_view *own, const struct catalog
     return STATUS_OK;
 }
 
+/* A change of type may have converted the values by any expression. */
+static status check_columns(struct restore *r, const struct restored *x,
+                            const struct table_desc *then)
+{
+    const char *condition = arena_cstr(r->a, x->condition);
+
+    for (const struct column_desc *c = x->table->columns;
+         c < x->table->columns + x->table->column_count; c++) {
+        const struct column_desc *namesake =
+            c->dropped ? NULL : table_column_by_name(then, c->name);
+
+        if (!c->dropped && has_column(then, c->number) &&
+            then->columns[c->number - 1].type != c->type)
+            return refuse(
+                x->table,
+                arena_printf(r->a, "had another type in column \"%s\" at that time", c->name));
+        if (namesake != NULL && namesake->number != c->number &&
+            strcasestr(condition, c->name) != NULL)
+            return refuse(
+                x->table,
+                arena_printf(r->a, "had another column named \"%s\" at that time", c->name));
+    }
+    return STATUS_OK;
+}
+
 /* It must not depend on the search path. */
 static const char *equality_of(const struct restore *r, uint32_t type)
 {
@@ -229,6 +244,8 @@ static status pair_columns(struct restore *r, struct restored *x)
         check_members(r->past.present.catalog, r->past.read->view, now, now->oid, key != NULL));
     TRY_RETURN(
         check_members(r->past.read->view, r->past.present.catalog, then, now->oid, key != NULL));
+    TRY_RETURN(check_columns(r, x, then));
+    x->has_key = key != NULL;
     x->has_policies = now->row_security || then->row_security;
     x->old_name = name_in(r->a, r->past.read->view, then);
     x->columns = ARENA_ARRAY(r->a, struct shared_column, now->column_count + 1);
@@ -315,18 +332,28 @@ static struct inner_query query_of(const struct restore *r, const char *sql)
 
 /* ---- reading ---- */
 
+/* At READ COMMITTED, a write would not notice that a row has changed since this statement read it. So
+ * the rows are locked first, and the writes get a new snapshot. */
+static bool locks_first(const struct restore *r)
+{
+    return txn_isolation(r->past.present.txn) == TXN_READ_COMMITTED;
+}
+
 /* The commit does not validate this scan, or it would conflict with all writers of the table. A
- * row that begins to match meanwhile counts as a later write. */
+ * row that begins to match meanwhile counts as a later write. But without a key, only the scan can
+ * notice a concurrent restore of the same rows. */
 static status find_matching(struct restore *r, const struct restored *x)
 {
-    struct inner_query q =
-        query_of(r, arena_printf(r->a, "SELECT %s FROM %s WHERE (%.*s)",
-                                 list(r, x, is_key, "N", ", "), x->name, SLICE_FMT(x->condition)));
+    struct inner_query q = query_of(
+        r, arena_printf(r->a, "SELECT %s FROM %s WHERE (%.*s)%s", list(r, x, is_key, "N", ", "),
+                        x->name, SLICE_FMT(x->condition), locks_first(r) ? " FOR UPDATE" : ""));
     struct txn_cursor *loose;
 
     q.sink = row_spool_take;
     q.sink_arg = x->matching;
     q.fault = "the condition of RESTORE TABLE cannot write";
+    if (locks_first(r) || !x->has_key)
+        return inner_query_run(r->c, &q);
     TRY_RETURN(txn_open_loose(r->c->txn, &loose));
     bool   was_loose = txn_set_loose(r->c->txn, true);
     status st = inner_query_run(r->c, &q);
@@ -387,6 +414,22 @@ static status check_hidden(struct restore *r, struct restored *x)
 }
 
 /* ---- writing ---- */
+
+static status ignore_rows(UNUSED void *arg, UNUSED const struct batch *b)
+{
+    return STATUS_OK;
+}
+
+static status lock_old_keys(struct restore *r, const struct restored *x)
+{
+    struct inner_query q =
+        query_of(r, arena_printf(r->a, "SELECT 1 FROM %s, %s WHERE %s FOR UPDATE OF %s", x->name,
+                                 x->old->name, list(r, x, is_key, "N E L", " AND "), x->alias));
+
+    q.sink = ignore_rows;
+    q.avoids_scans = true;
+    return inner_query_run(r->c, &q);
+}
 
 /* Each returns NULL if it has nothing to do. */
 static const char *deletion(const struct restore *r, const struct restored *x)
@@ -469,7 +512,9 @@ static status write_all(struct restore *r)
     q.sink = report;
     q.sink_arg = r;
     q.avoids_scans = true;
-    txn_step_within_statement(r->c->txn);
+    for (size_t i = 0; i < r->count && locks_first(r); i++)
+        TRY_RETURN(lock_old_keys(r, &r->tables[i]));
+    txn_step(r->c->txn);
     r->c->skips_fk_actions = true;
     status st = inner_query_run(r->c, &q);
 

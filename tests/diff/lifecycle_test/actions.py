@@ -180,7 +180,7 @@ class Actions(Replication):
         self.oracle.change(sql)
 
     def expire(self, table, condition):
-        self.cluster.rows(f"update {table} set at = '2001-01-01' where {condition}; alter table {table} set (expire_column = at)")
+        self.cluster.rows(f"update {table} set at = '2001-01-01' where {condition}; alter table {table} set (expire_column = at, expire_after = '0')")
         wait_until("the rows have expired", lambda: not self.cluster.rows(f"select from {table} where {condition}"))
         self.oracle.change(f"delete from {table} where {condition}")
 

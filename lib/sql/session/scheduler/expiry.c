@@ -23,7 +23,6 @@ void expiry_describe(struct scheduled_run *r, const struct catalog_view *v,
                      const struct table_desc *t, const started_schedule *s)
 {
     struct expiry            *e = &r->expiry;
-    const char               *after = view_option(t, EXPIRE_AFTER);
     const char               *zone = view_option(t, EXPIRE_TIME_ZONE);
     const struct column_desc *column;
     SCOPED(buf) struct buf    literal = {0};
@@ -49,7 +48,7 @@ void expiry_describe(struct scheduled_run *r, const struct catalog_view *v,
     }
     e->in_zone = arena_cstr(r->a, buf_slice(&literal));
     buf_reset(&literal);
-    text_quote_literal(slice_cstr(after != NULL ? after : "0"), &literal);
+    text_quote_literal(slice_cstr(view_option(t, EXPIRE_AFTER)), &literal);
     e->schema = arena_strdup(r->a, catalog_peek_schema(v, t->schema_oid)->name);
     e->name = arena_strdup(r->a, t->name);
     e->table =
