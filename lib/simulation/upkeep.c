@@ -100,7 +100,7 @@ static void check_upkeep(struct actor *x)
     await_true(x, "the jobs do not catch up",
                arena_printf(a, "select count(distinct job) = 4 from ticks where due >= '%s'",
                             actor_must(x, "select now()")));
-    (void)actor_must(x, "delete from cron.job");
+    (void)actor_must(x, "delete from cron.job; select pg_sleep(1.5)"); /* a run waits for it */
     await_true(x, "rows do not expire", "select not exists (table expiring)");
     await_true(
         x, "the view does not become right",

@@ -103,6 +103,15 @@ static status describe(struct sql_context *c, struct scheduled_run *r, const sta
     return s->job != 0 ? describe_job(c, r, s, exists) : describe_relation(c, r, s, exists);
 }
 
+/* Stopping a schedule deletes its progress. With an older snapshot, it would seem never to have run. */
+static status lock_records(struct sql_context *c, struct arena *a, struct upkeep_id id,
+                           schedule_progress **p, started_schedule **s)
+{
+    TRY_RETURN(upkeep_lock(c->txn, a, UPKEEP_PROGRESS, id, p));
+    txn_step(c->txn);
+    return upkeep_get(c->txn, a, UPKEEP_SCHEDULE, id, s);
+}
+
 /* ---- the end ---- */
 
 /* The command has not failed by itself. */
@@ -157,7 +166,7 @@ static status end_run(struct sql_context *c, struct arena *a, void *ending)
     schedule_progress    *p;
     started_schedule     *s;
 
-    TRY_RETURN(upkeep_lock(c->txn, a, UPKEEP_PROGRESS, r->id, &p));
+    TRY_RETURN(lock_records(c, a, r->id, &p, &s));
     if (p->attempt != r->attempt || (r->kind == RUN_EXPIRY && st_ok(result) && p->failures == 0))
         return STATUS_OK;
     TRY_RETURN(close_run(c, r, p, result));
@@ -165,7 +174,6 @@ static status end_run(struct sql_context *c, struct arena *a, void *ending)
         p->done_us = MAX(p->done_us, r->done_us);
     if (is_transient(r, result))
         r->next_us = p->ended_us + RETRY_US * (p->failures % TRIES_MAX);
-    TRY_RETURN(upkeep_get(c->txn, a, UPKEEP_SCHEDULE, r->id, &s));
     return upkeep_put(c->txn, a, UPKEEP_PROGRESS, r->id, s->relation != 0 ? p : NULL);
 }
 
@@ -206,7 +214,7 @@ static status begin_run(struct sql_context *c, struct arena *a, void *run)
 
     r->is_due = false;
     r->next_us = NEVER_US;
-    TRY_RETURN(upkeep_get(c->txn, a, UPKEEP_SCHEDULE, r->id, &s));
+    TRY_RETURN(lock_records(c, a, r->id, &p, &s));
     if (s->relation != 0)
         TRY_RETURN(describe(c, r, s, &exists));
     if (!exists && s->relation != 0)
@@ -217,7 +225,6 @@ static status begin_run(struct sql_context *c, struct arena *a, void *run)
     r->now_us = hlc_wall_us(now);
     if ((r->is_due = r->kind == RUN_EXPIRY))
         return STATUS_OK;
-    TRY_RETURN(upkeep_lock(c->txn, a, UPKEEP_PROGRESS, r->id, &p));
     bool was_lost = p->attempt != 0;
 
     if (was_lost) {
