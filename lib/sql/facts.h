@@ -25,6 +25,8 @@ struct setting_info {
     const char *enum_values; /* "a|b|c"; NULL: no enum */
 };
 
+struct descriptor;
+
 struct session_tls {
     const char *version, *cipher; /* NULL: no TLS, and the other fields are unset */
     int32_t     bits;
@@ -254,6 +256,9 @@ struct sql_facts {
     status (*MAY_YIELD check_quota)(struct sql_context *c);
     /* Make the context read at that time, or in the present if it is NULL. May be NULL. */
     void (*switch_time)(struct sql_context *c, struct historical_read *read);
+    /* See copier/definition.h. */
+    bool (*definition_fits)(struct descriptor then, struct descriptor now, unsigned flags,
+                            const char **why);
     /* pg_current_wal_lsn(). */
     status (*MAY_YIELD log_position)(struct sql_context *c, uint64_t *out);
 };

@@ -5,7 +5,7 @@
 #include "sql/session/routines.h"
 #include "sql/session/monitor/timing.h"
 #include "sql/session/commands/utility.h"
-#include "sql/statement/restore_rows.h"
+#include "sql/ddl/history/restore_rows.h"
 #include "sql/types/type.h"
 #include "sql/session/monitor/conflicts.h"
 

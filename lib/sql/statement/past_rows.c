@@ -1,8 +1,8 @@
 #include "sql/statement/past_rows.h"
 
 #include "sql/bind/row_spool.h"
+#include "sql/catalog/history/adopt.h"
 #include "sql/catalog/named/named.h"
-#include "sql/copier/definition.h"
 #include "sql/eval/eval.h"
 #include "sql/facts.h"
 #include "sql/parse/own_syntax.h"
@@ -67,7 +67,8 @@ static status check_type(const struct past *p, uint32_t type)
     struct descriptor then = catalog_peek(p->read->view, kind, oid),
                       now = catalog_peek(p->present.catalog, kind, oid);
 
-    if (then.any == NULL || now.any == NULL || !definition_fits(then, now, 0, &why))
+    if (then.any == NULL || now.any == NULL ||
+        !p->context->facts->definition_fits(then, now, 0, &why))
         return status_hint(status_new(ST_WRONG_STATE,
                                       "cannot write old values of type \"%s\", which %s",
                                       type_by_oid(type)->name, why),

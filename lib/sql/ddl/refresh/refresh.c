@@ -212,7 +212,12 @@ static status refresh(struct increment *x, bool keeps_order)
         return STATUS_NO_DATA;
     }
     TRY_RETURN(st);
-    TRY_RETURN(differences_apply(x, &rows));
+    st = differences_apply(x, &rows);
+    if (status_code(st) == ST_UNIQUE_VIOLATION) { /* the whole query fails too, as in PostgreSQL */
+        st_clear(st);
+        return give_up(x, "the new rows violate a unique index");
+    }
+    TRY_RETURN(st);
     return put_record(x, (refresh_record){.as_of = txn_as_of(x->at[AFTER]),
                                           .context = context_of(x),
                                           .reason = arena_strdup(x->a, ""),

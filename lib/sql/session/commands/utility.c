@@ -8,7 +8,7 @@
 #include "sql/ddl/temporary.h"
 #include "sql/session/commands/utility.h"
 #include "sql/session/copy_input.h"
-#include "sql/statement/restore_rows.h"
+#include "sql/ddl/history/restore_rows.h"
 #include "sql/types/type.h"
 
 /* ---- generated rows ---- */

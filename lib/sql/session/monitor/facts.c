@@ -4,6 +4,7 @@
 
 #include "base/sort.h"
 #include "sql/catalog/partition.h"
+#include "sql/copier/definition.h"
 #include "sql/exec/running.h"
 #include "sql/session/session_internal.h"
 #include "sql/session/settings.h"
@@ -205,6 +206,7 @@ static void facts_switch_time(struct sql_context *c, struct historical_read *rea
 
 const struct sql_facts session_facts = {.admit = plan_admit,
                                         .switch_time = facts_switch_time,
+                                        .definition_fits = definition_fits,
                                         .log_position = facts_log_position,
                                         .tenants = usage_list,
                                         .note_write = quota_note_table,

@@ -1,6 +1,6 @@
 /* For each table, one query finds the keys that match now, and a historical one the old rows. Then a
  * single statement writes to all tables, so foreign keys are checked at its end, in any order. */
-#include "sql/statement/restore_rows.h"
+#include "sql/ddl/history/restore_rows.h"
 
 #include "sql/bind/row_spool.h"
 #include "sql/catalog/history/historical_view.h"

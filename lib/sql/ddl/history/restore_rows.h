@@ -1,7 +1,7 @@
-/* lib/sql/statement/restore_rows.h: RESTORE TABLE ... WHERE. Each row that matches now, or matched at
+/* lib/sql/ddl/history/restore_rows.h: RESTORE TABLE ... WHERE. Each row that matches now, or matched at
  * the given time, returns to its state of that time (docs/design/19-history.md). */
-#ifndef LINERA_SQL_STATEMENT_RESTORE_ROWS_H
-#define LINERA_SQL_STATEMENT_RESTORE_ROWS_H
+#ifndef LINERA_SQL_DDL_HISTORY_RESTORE_ROWS_H
+#define LINERA_SQL_DDL_HISTORY_RESTORE_ROWS_H
 
 #include "sql/statement/runner.h"
 
