@@ -42,7 +42,8 @@ UPDATE cron.job SET database = current_database() WHERE database = {1} AND datab
 SELECT to_regproc('linera_stop_schedules') IS NOT NULL
 
 --@ stopped_schedules: statements that stop the same ones at the other side
-SELECT string_agg(format('SELECT linera_stop_schedules(to_regclass(%L), %L) WHERE to_regclass(%1$L) IS NOT NULL; ', table_oid::regclass, jobid), '')
+SELECT string_agg(format('SELECT linera_stop_schedules(to_regclass(%L), %L) WHERE to_regclass(%1$L) IS NOT NULL; ',
+    coalesce(table_oid::regclass::text, 'cron.job'), jobid), '')
 FROM linera_catalog.schedules WHERE state = 'stopped'
 
 --@ stop_schedules:

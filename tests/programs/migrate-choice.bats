@@ -329,10 +329,10 @@ jobs_move() {
     at "$SOURCE" "select cron.schedule('1 second', 'insert into log values (2)'); create table f (at date primary key) with (expire_column = at, expire_after = '0')"
     until_true 60 answers "$TARGET" 'select count(*) > 2 from log' t
     answers "$TARGET" 'select count(*), min(state), max(state) from linera_catalog.schedules' '4|stopped|stopped'
-    at "$SOURCE" "select linera_stop_schedules('e')"
+    at "$SOURCE" "select linera_stop_schedules('e'), linera_stop_schedules('cron.job', 1)"
     migrate cutover
     answers "$SOURCE" 'select distinct state from linera_catalog.schedules' stopped
-    answers "$TARGET" "select name from linera_catalog.schedules where state = 'stopped'" e
+    answers "$TARGET" "select string_agg(coalesce(jobid::text, name), ' ' order by jobid) from linera_catalog.schedules where state = 'stopped'" '1 e'
     until_true 60 answers "$SOURCE" "select count(*) > 0 from cron.job_run_details where database = 'shop' and status = 'succeeded'" t
     migrate verify
 }
