@@ -325,7 +325,7 @@ FN(cron_alter_job)
     struct cells        none = {.a = call->arena};
     const char         *job[JOB_FIELDS];
 
-    if (nulls[ID] || memchr(nulls + SCHEDULE, false, IS_ACTIVE) == NULL)
+    if (nulls[ID] || memchr(nulls + SCHEDULE, 0, IS_ACTIVE) == NULL)
         return status_new(ST_INVALID_PARAMETER_VALUE, "cron.alter_job() needs a job and a change");
     TRY_RETURN(check_schedule(c, ARG(SCHEDULE)));
     TRY_RETURN(check_user(c, ARG(USER)));

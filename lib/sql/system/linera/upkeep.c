@@ -86,8 +86,8 @@ static status add_all(struct listing *l)
     const struct named_desc **named;
     size_t                    count;
 
-    TRY_RETURN(
-        (is_global ? catalog_list_all_tables : catalog_list_tables)(v, l->a, &tables, &count));
+    TRY_RETURN(is_global ? catalog_list_all_tables(v, l->a, &tables, &count)
+                         : catalog_list_tables(v, l->a, &tables, &count));
     for (const struct table_desc **t = tables; t < tables + count; t++)
         if (relation_has_schedule(*t))
             add(l,
