@@ -49,7 +49,7 @@ status MAY_YIELD upkeep_lock(struct txn *t, struct arena *a, enum upkeep_record 
 status MAY_YIELD upkeep_put(struct txn *t, struct arena *a, enum upkeep_record kind,
                             struct upkeep_id id, const void *record) MUST_CHECK;
 
-/* Start the schedule, or start it again after a change. s.since_us is 0 for now. */
+/* Start the schedule, or start it again after a change. A since_us of 0 means the current time. */
 status MAY_YIELD schedule_start(struct txn *t, struct arena *a, started_schedule s) MUST_CHECK;
 /* A run that has begun still ends. */
 status MAY_YIELD schedule_stop(struct txn *t, struct arena *a, struct upkeep_id id) MUST_CHECK;

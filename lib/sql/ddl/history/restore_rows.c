@@ -395,7 +395,8 @@ static status refuse_hidden(void *restored, UNUSED const struct batch *b)
                       ((const struct restored *)restored)->table->name);
 }
 
-/* Such a row would be deleted as a new one. This query has only keys and built-in operators. */
+/* A row whose old state a policy hides would be deleted as a new one. The query can safely bypass
+ * the policies, because it has only keys and built-in operators. */
 static status check_hidden(struct restore *r, struct restored *x)
 {
     uint32_t           user = r->c->user_oid;
